@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.alerts.announcements.second_chance import follows_alert
 from tocsin.domain.alerts.detection.failure_share import fails_too_often
 from tocsin.domain.alerts.grouping.common_causes import failure_key
@@ -61,24 +62,24 @@ def test_what_continues_an_outage(failure, since_opening, since_join, facts, joi
     assert is_same_outage(state, subject, 0, is_relapse="relapse" in facts) is joins
 
 
-@pytest.mark.parametrize(
+@table(
     ("bad_runs", "failed_percent", "facts", "warns"),
-    [
-        (1, None, "lost", False),
-        (2, None, "lost", True),
-        (2, None, "lost tolerant", True),
-        (1, None, "lost warned", True),
-        (1, None, "warned", False),
-        (20, None, "", False),
-        (8, None, "tolerant", False),
-        (9, None, "tolerant", True),
-        (5, None, "tolerant warned", True),
-        (4, None, "tolerant warned", False),
-        (2, 10, "lost", False),
-        (3, 10, "lost", True),
-        (1, 10, "lost warned", False),
-        (20, 100, "lost warned", False),
-    ],
+    {
+        "a single lost run is forgiven": (1, None, "lost", False),
+        "a lost run and another bad one warn": (2, None, "lost", True),
+        "tolerance does not cover lost runs": (2, None, "lost tolerant", True),
+        "the warning lasts while a lost run remains": (1, None, "lost warned", True),
+        "it ends with the last lost run": (1, None, "warned", False),
+        "where each failure alerts no share warns": (20, None, "", False),
+        "exactly 40 percent is tolerated": (8, None, "tolerant", False),
+        "more than 40 percent warns": (9, None, "tolerant", True),
+        "the warning lasts above half the limit": (5, None, "tolerant warned", True),
+        "the warning ends at half the limit": (4, None, "tolerant warned", False),
+        "a rule's limit covers lost runs too": (2, 10, "lost", False),
+        "more than a rule's limit warns": (3, 10, "lost", True),
+        "it ends at half of a rule's limit": (1, 10, "lost warned", False),
+        "a limit of 100 turns the warning off": (20, 100, "lost warned", False),
+    },
 )
 def test_what_share_of_bad_runs_warns(bad_runs, failed_percent, facts, warns):
     share = Signal(

@@ -7,6 +7,7 @@ from tests.support.alerts.states import failing, signal_of, subject_info
 from tests.support.build import HOUR, MINUTE, NOW, cron, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import ADAPTER, HOURLY, hourly, minute
+from tests.support.tables import table
 from tocsin.domain.alerts.subjects import as_subject, job_info, monitor_info, refresh_entry
 from tocsin.domain.jobs.model import DeliveryMode, JobStatus, Track
 from tocsin.domain.monitors.model import MonitorSpec
@@ -29,17 +30,17 @@ def test_a_threshold_or_a_next_chance_tolerates_single_runs(fields, expected):
     assert subject_info(**fields).tolerates_runs is expected
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "takes_check_ins", "recovered_at", "expected"),
-    [
-        (HOURLY, False, minute(120) - 1, True),
-        (HOURLY, False, minute(120), False),
-        (HOURLY, False, minute(121), False),
-        (HOURLY, True, NOW, False),
-        (every(HOUR + 1), False, NOW, False),
-        (every(MINUTE), False, minute(1), True),
-        (None, False, NOW, False),
-    ],
+    {
+        "the very next run has ended it": (HOURLY, False, minute(120) - 1, True),
+        "the second run is too late": (HOURLY, False, minute(120), False),
+        "any later recovery is too late": (HOURLY, False, minute(121), False),
+        "its application owns the settings": (HOURLY, True, NOW, False),
+        "less often than hourly is not frequent": (every(HOUR + 1), False, NOW, False),
+        "a shorter interval is frequent too": (every(MINUTE), False, minute(1), True),
+        "without a schedule there is no next run": (None, False, NOW, False),
+    },
 )
 def test_a_frequent_monitor_could_tolerate_what_its_next_run_has_ended(
     schedule, takes_check_ins, recovered_at, expected

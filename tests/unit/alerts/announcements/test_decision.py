@@ -6,17 +6,18 @@ from tests.support.alerts.states import failing, incident_facts, incident_state
 from tests.support.build import DAY, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.announcements.decision import decide_announcement
 
 
-@pytest.mark.parametrize(
+@table(
     ("parent_recovered_at", "block_end", "timing", "at"),
-    [
-        (minute(-5), NOW + DAY, "now", None),
-        (minute(-5) + 1, NOW + DAY, "if_blocked", NOW + 1),
-        (minute(-10), minute(60), "if_blocked", minute(65)),
-        (minute(-10), minute(60) + 1, "now", None),
-    ],
+    {
+        "after five minutes it is announced": (minute(-5), NOW + DAY, "now", None),
+        "until then it may still start": (minute(-5) + 1, NOW + DAY, "if_blocked", NOW + 1),
+        "a wait that ends soon is awaited": (minute(-10), minute(60), "if_blocked", minute(65)),
+        "a longer wait is announced now": (minute(-10), minute(60) + 1, "now", None),
+    },
 )
 def test_a_released_run_has_five_minutes_or_the_rest_of_a_wait_of_seventy(
     parent_recovered_at, block_end, timing, at

@@ -8,6 +8,7 @@ from tests.support import build
 from tests.support.alerts.states import failing, signal_of, subject_info
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.announcements.second_chance import find_wait, lacks_declaration
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.executions.model import execution_id
@@ -20,16 +21,16 @@ NEXT_DEADLINE = minute(15) + 93 * SECOND
 SCHEDULED, TRIGGERED = execution_id("sync", NOW), execution_id("sync", NOW, "by hand")
 
 
-@pytest.mark.parametrize(
+@table(
     ("lost", "succeeded", "trouble", "earlier", "until"),
-    [
-        (2, 10, "failed", None, FOREVER),
-        (0, 20, "failed", None, FOREVER),
-        (3, 17, "failed", None, None),
-        (2, 9, "failed", None, None),
-        (0, 20, "missed", None, None),
-        (0, 20, "failed", failing(waits_until=FOREVER), NOW),
-    ],
+    {
+        "two lost among ten successes are rare": (2, 10, "failed", None, FOREVER),
+        "a host without losses is forgiven": (0, 20, "failed", None, FOREVER),
+        "a third loss is too many": (3, 17, "failed", None, None),
+        "nine successes prove too little": (2, 9, "failed", None, None),
+        "a missed call is never forgiven": (0, 20, "missed", None, None),
+        "a second failure is announced": (0, 20, "failed", failing(waits_until=FOREVER), NOW),
+    },
 )
 def test_a_lost_call_is_forgiven_only_among_many_that_succeeded(
     lost, succeeded, trouble, earlier, until

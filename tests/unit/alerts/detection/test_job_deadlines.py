@@ -22,6 +22,7 @@ from tests.support.build import (
 )
 from tests.support.monitors.monitors import outage
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.job_deadlines import (
     LostPeriods,
     TimeBudget,
@@ -129,13 +130,13 @@ def test_only_a_cancelled_run_was_replaced(state, reason, expected):
     assert was_replaced_by_newer_run(build.execution(JOB, state=state, reason=reason)) is expected
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "started_at", "longest", "deadline"),
-    [
-        (State.CLAIMED, None, None, NOW),
-        (State.CLAIMED, minute(9), None, minute(9)),
-        (State.CLAIMED, None, 3 * DAY, NOW + 2 * DAY - MINUTE),
-    ],
+    {
+        "the time counts from when it was due": (State.CLAIMED, None, None, NOW),
+        "a late start moves the deadline": (State.CLAIMED, minute(9), None, minute(9)),
+        "a rule can allow it longer": (State.CLAIMED, None, 3 * DAY, NOW + 2 * DAY - MINUTE),
+    },
 )
 def test_a_command_without_a_timeout_gets_one_attempts_time_from_its_start(
     state, started_at, longest, deadline

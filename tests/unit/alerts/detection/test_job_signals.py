@@ -9,6 +9,7 @@ from tests.support.alerts.states import POLICY, signal_of
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.job_signals import (
     describe_signal,
     failure_signal,
@@ -110,14 +111,14 @@ def test_a_stopped_job_alerts_only_for_runs_that_were_requested_later(status):
     assert info.is_expected(miss_signal(build.triggered(JOB, NOW + 1)))
 
 
-@pytest.mark.parametrize(
+@table(
     ("trouble", "count", "unfinished", "paused"),
-    [
-        ("failed", 3, 0, True),
-        ("failed", 4, 1, True),
-        ("failed", 3, 1, False),
-        ("missed", 3, 0, False),
-    ],
+    {
+        "enough failures pause it": ("failed", 3, 0, True),
+        "enough of them have finished": ("failed", 4, 1, True),
+        "a run that may yet succeed does not count": ("failed", 3, 1, False),
+        "missed runs are no failures": ("missed", 3, 0, False),
+    },
 )
 def test_only_finished_failures_make_a_rule_pause_a_job(trouble, count, unfinished, paused):
     signal = replace(
@@ -185,26 +186,31 @@ def test_the_hint_says_which_calls_may_have_worked_and_whose_timeout_to_raise(at
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("signal", "described", "kind", "expected"),
-    [
-        (
+    {
+        "the reason for the wait is kept": (
             {"attempt": 1},
             {"cause": "disk full", "grouping_key": "exit"},
             None,
             {"error": "disk full; still waiting", "cause": "exit", "lacks_worker": False},
         ),
-        (
+        "an error about no attempt is kept": (
             {},
             {"cause": "disk full"},
             None,
             {"error": "answered 503; still waiting", "cause": "failed"},
         ),
-        ({"attempt": 1}, {}, None, {"error": "answered 503; still waiting"}),
-        ({"trouble": "stale"}, {}, None, {"lacks_worker": True}),
-        ({}, {"waiting_for": "a runner"}, None, {"lacks_worker": True}),
-        ({}, {}, ErrorKind.NOT_STARTED, {"lacks_worker": True}),
-    ],
+        "without a description the error is kept": (
+            {"attempt": 1},
+            {},
+            None,
+            {"error": "answered 503; still waiting"},
+        ),
+        "a stale run lacks its worker": ({"trouble": "stale"}, {}, None, {"lacks_worker": True}),
+        "no runner has taken it": ({}, {"waiting_for": "a runner"}, None, {"lacks_worker": True}),
+        "nothing has started the run": ({}, {}, ErrorKind.NOT_STARTED, {"lacks_worker": True}),
+    },
 )
 def test_a_targets_description_replaces_only_the_attempts_own_error(
     signal, described, kind, expected

@@ -7,6 +7,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.monitors import Watching
 from tests.support.monitors.states import down_with, hourly, minute, monitor_state, unresolved
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.monitor_signals import (
     dismiss_closed_warning,
     find_failure,
@@ -38,69 +39,84 @@ def test_a_manual_close_holds_until_the_next_miss_and_during_a_run():
     assert rebuild(watching.cancel(NOW + DAY), left_at=closed_at).at == NOW + 2 * DAY + MINUTE
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "state", "left_at", "expected"),
-    [
-        ({}, down_with("failed", since=NOW), NOW - 1, {"trouble": "failed", "at": minute(30)}),
-        (
+    {
+        "a close before the failure does not hold it back": (
+            {},
+            down_with("failed", since=NOW),
+            NOW - 1,
+            {"trouble": "failed", "at": minute(30)},
+        ),
+        "after a close the next miss alerts": (
             {},
             down_with("failed", since=NOW, due_at=minute(60)),
             NOW,
             {"trouble": "missed", "at": minute(66), "count": 1},
         ),
-        (
+        "a monitor that never reported alerts": (
             {},
             {"health": "new", "alerting": True, "due_at": NOW},
             0,
             {"trouble": "never_reported", "since": NOW},
         ),
-        (
+        "one that never reported alerts again at its next miss": (
             {"misses": 3},
             {"health": "new", "alerting": True, "due_at": NOW},
             minute(10),
             {"trouble": "never_reported", "at": minute(66)},
         ),
-        ({}, {"health": "unknown", "alerting": True}, minute(10), None),
-        ({"schedule": None}, down_with("failed"), minute(10), None),
-        ({}, down_with("failed", since=NOW - 9 * DAY), 0, {"trouble": "failed"}),
-        (
+        "a doubt is no miss": ({}, {"health": "unknown", "alerting": True}, minute(10), None),
+        "no schedule means no miss": ({"schedule": None}, down_with("failed"), minute(10), None),
+        "an old failure that had no incident alerts": (
+            {},
+            down_with("failed", since=NOW - 9 * DAY),
+            0,
+            {"trouble": "failed"},
+        ),
+        "tolerated misses pass first": (
             {"misses": 3},
             down_with("failed", due_at=minute(60)),
             minute(10),
             {"at": minute(186), "count": 3, "since": minute(60)},
         ),
-        (
+        "a miss that is not stored yet counts": (
             {"misses": 3},
             down_with("failed", due_at=NOW),
             minute(10),
             {"at": minute(126), "since": NOW},
         ),
-        (
+        "a stored miss counts only once": (
             {"misses": 3},
             down_with("failed", due_at=NOW, misses=1, missed_at=NOW),
             minute(10),
             {"at": minute(126)},
         ),
-        (
+        "stored and later misses add up": (
             {"misses": 3},
             down_with("failed", due_at=minute(-60), misses=1, missed_at=minute(-60)),
             minute(10),
             {"at": minute(66)},
         ),
-        (
+        "beyond the threshold the next miss alerts": (
             {},
             down_with("missed", due_at=NOW, misses=4, missed_at=NOW),
             minute(10),
             {"at": minute(66), "count": 5},
         ),
-        ({}, down_with("failed", due_at=minute(120)), minute(10), {"at": minute(126)}),
-        (
+        "nothing is missed before the next due time": (
+            {},
+            down_with("failed", due_at=minute(120)),
+            minute(10),
+            {"at": minute(126)},
+        ),
+        "an interval counts from the close": (
             {"misses": 3, "schedule": every(HOUR)},
             down_with("failed", due_at=NOW),
             minute(10),
             {"at": minute(136)},
         ),
-    ],
+    },
 )
 def test_after_a_manual_close_a_monitor_alerts_when_its_misses_reach_the_threshold(
     fields, state, left_at, expected

@@ -9,6 +9,7 @@ from tests.support.alerts.activity import JOB, activity, deferred_attempt, ended
 from tests.support.alerts.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.support.fields import assert_fields
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.job_deadlines import LostPeriods, TimeBudget
 from tocsin.domain.alerts.detection.overdue_jobs import check_job, prevents_recovery
 from tocsin.domain.alerts.detection.unproven_jobs import ProofHistory, check_proof
@@ -41,16 +42,16 @@ def cancelled(minute):
     return ended(minute, State.CANCELLED, reason=Reason.REQUESTED)
 
 
-@pytest.mark.parametrize(
+@table(
     ("reason", "count", "successes", "counted"),
-    [
-        (Reason.OVERLAP, 6, 0, None),
-        (Reason.OVERLAP, 7, 13, 7),
-        (Reason.OVERLAP, 7, 14, None),
-        (Reason.QUEUE_FULL, 99, 5, 15),
-        (Reason.REPLACED, 7, 0, 7),
-        (Reason.REQUESTED, 7, 0, None),
-    ],
+    {
+        "exactly the allowed share is tolerated": (Reason.OVERLAP, 6, 0, None),
+        "one skip more alerts": (Reason.OVERLAP, 7, 13, 7),
+        "a skip before the last twenty does not count": (Reason.OVERLAP, 7, 14, None),
+        "a long range counts only within the twenty": (Reason.QUEUE_FULL, 99, 5, 15),
+        "replaced runs count too": (Reason.REPLACED, 7, 0, 7),
+        "a person's skips do not count": (Reason.REQUESTED, 7, 0, None),
+    },
 )
 def test_skips_alert_above_a_rules_share_of_the_last_twenty_fire_times(
     reason, count, successes, counted

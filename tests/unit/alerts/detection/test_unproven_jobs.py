@@ -9,6 +9,7 @@ from tests.support.alerts.activity import JOB, activity, ended
 from tests.support.build import DAY, MINUTE, NOW, SECOND, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.unproven_jobs import ProofHistory, check_proof, lacks_proof
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.executions.model import Reason, State, TriggerKind
@@ -49,71 +50,113 @@ def test_a_due_scheduled_run_lacks_proof_unless_it_succeeded_or_was_skipped_by_c
     assert lacks_proof(run) is expected
 
 
-@pytest.mark.parametrize(
+@table(
     ("runs", "facts", "now", "expected", "check_at"),
-    [
-        ([], {}, END, None, None),
-        (TWO, {}, END, None, None),
-        (THREE, {}, END, {"count": 3, "since": minute(1), "at": END}, None),
-        (THREE, {}, END - 1, None, END),
-        ([*THREE, failed(4), failed(5)], {}, END, {"at": END}, None),
-        (THREE, {"rule": Rule(failures=4)}, END, None, None),
-        (THREE, {"dismissed_at": END}, END, None, None),
-        (THREE, {"dismissed_at": END + 1}, END, None, None),
-        (THREE, {"dismissed_at": END - 1}, END, {"count": 3}, None),
-        ([ended(0, State.SUCCEEDED), *THREE], {}, END, {"count": 3}, None),
-        ([ended(1, State.SUCCEEDED), *THREE], {}, END, None, None),
-        ([*THREE, skipped(4, Reason.REQUESTED)], {}, END, None, None),
-        (
+    {
+        "without runs nothing lacks proof": ([], {}, END, None, None),
+        "two times are too few": (TWO, {}, END, None, None),
+        "the third time warns": (THREE, {}, END, {"count": 3, "since": minute(1), "at": END}, None),
+        "the third counts only at its deadline": (THREE, {}, END - 1, None, END),
+        "future times do not count": ([*THREE, failed(4), failed(5)], {}, END, {"at": END}, None),
+        "a rule can tolerate more": (THREE, {"rule": Rule(failures=4)}, END, None, None),
+        "a close at the last run covers it": (THREE, {"dismissed_at": END}, END, None, None),
+        "a later close covers it too": (THREE, {"dismissed_at": END + 1}, END, None, None),
+        "a run after the close warns": (THREE, {"dismissed_at": END - 1}, END, {"count": 3}, None),
+        "an earlier success proves nothing": (
+            [ended(0, State.SUCCEEDED), *THREE],
+            {},
+            END,
+            {"count": 3},
+            None,
+        ),
+        "a success restarts the count": ([ended(1, State.SUCCEEDED), *THREE], {}, END, None, None),
+        "a person's skip is proof": ([*THREE, skipped(4, Reason.REQUESTED)], {}, END, None, None),
+        "a backfill is no proof": (
             [*THREE, ended(4, State.SUCCEEDED, trigger=TriggerKind.BACKFILL)],
             {},
             END,
             {"count": 3},
             None,
         ),
-        ([skipped(3, skipped_count=3)], {}, END, None, END + MINUTE),
-        ([skipped(3, skipped_count=3)], {}, minute(9), {"count": 3}, None),
-        ([skipped(3, skipped_count=3)], {"dismissed_at": END}, minute(9), None, None),
-        ([*TWO, skipped(3, Reason.EXPIRED)], {}, END, None, END + 153 * SECOND),
-        ([*TWO, skipped(3)], {"unfinished": [build.execution(JOB, END)]}, minute(5), None, None),
-        (
+        "skips get a grace period": ([skipped(3, skipped_count=3)], {}, END, None, END + MINUTE),
+        "each time of a skipped range counts": (
+            [skipped(3, skipped_count=3)],
+            {},
+            minute(9),
+            {"count": 3},
+            None,
+        ),
+        "a closed warning about a range stays closed": (
+            [skipped(3, skipped_count=3)],
+            {"dismissed_at": END},
+            minute(9),
+            None,
+            None,
+        ),
+        "a lost period's own alert comes first": (
+            [*TWO, skipped(3, Reason.EXPIRED)],
+            {},
+            END,
+            None,
+            END + 153 * SECOND,
+        ),
+        "a run in progress may make up for a skip": (
+            [*TWO, skipped(3)],
+            {"unfinished": [build.execution(JOB, END)]},
+            minute(5),
+            None,
+            None,
+        ),
+        "a run that is due later excuses no skip": (
             [*TWO, skipped(3)],
             {"unfinished": [build.execution(JOB, END + 1)]},
             minute(5),
             {"count": 3},
             None,
         ),
-        (
+        "an earlier run within its limit excuses a skip": (
             [*TWO, skipped(3)],
             {"unfinished": [build.execution(JOB, minute(2))]},
             minute(5),
             None,
             None,
         ),
-        (
+        "an overdue run counts": (
             TWO,
             {"unfinished": [build.execution(JOB, minute(3))]},
             minute(8),
             {"at": minute(8)},
             None,
         ),
-        (TWO, {"unfinished": [build.execution(JOB, minute(3))]}, minute(8) - 1, None, None),
-        (
+        "a run within its limit does not count": (
+            TWO,
+            {"unfinished": [build.execution(JOB, minute(3))]},
+            minute(8) - 1,
+            None,
+            None,
+        ),
+        "a run that waits for a pool does not count": (
             TWO,
             {"unfinished": [build.execution(JOB, minute(3), available_at=None)]},
             minute(9),
             None,
             None,
         ),
-        (
+        "an overdue run whose time has proof does not count": (
             [ended(0, State.SUCCEEDED), *TWO],
             {"unfinished": [build.execution(JOB)]},
             minute(9),
             None,
             None,
         ),
-        (TWO, {"recent": [skipped(3, Reason.OVERLAP)]}, minute(30), None, None),
-        (
+        "an overlap counts only behind an overdue run": (
+            TWO,
+            {"recent": [skipped(3, Reason.OVERLAP)]},
+            minute(30),
+            None,
+            None,
+        ),
+        "overlaps count from the overdue run's deadline": (
             [],
             {
                 "unfinished": [build.execution(JOB)],
@@ -124,15 +167,21 @@ def test_a_due_scheduled_run_lacks_proof_unless_it_succeeded_or_was_skipped_by_c
             {"count": 3},
             None,
         ),
-        (
+        "all times that one edit removes count as one": (
             [replace(skipped(number, Reason.CHANGED), finished_at=END) for number in (1, 2, 3)],
             {},
             minute(30),
             None,
             None,
         ),
-        ([*TWO, skipped(3, Reason.CHANGED)], {}, minute(30), {"count": 3}, None),
-    ],
+        "a time that an edit removes still counts": (
+            [*TWO, skipped(3, Reason.CHANGED)],
+            {},
+            minute(30),
+            {"count": 3},
+            None,
+        ),
+    },
 )
 def test_three_times_since_the_last_proof_warn_once_their_deadlines_have_passed(
     runs, facts, now, expected, check_at

@@ -8,6 +8,7 @@ from tests.support.alerts.states import POLICY, failing, incident_state, signal_
 from tests.support.build import NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import HOURLY, minute
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.failure_share import share_signal
 from tocsin.domain.alerts.grouping.grouper import GroupingInput, apply_signals
 from tocsin.domain.alerts.incident_state import IncidentMembership
@@ -40,47 +41,82 @@ def group(signals, rule=None, info=None, *, incident=None, silences=()):
     return apply_signals(signals, stored, NOW, ids=iter([("a", 1), ("b", 2), ("c", 3)]))
 
 
-@pytest.mark.parametrize(
+@table(
     ("signals", "rule", "info", "expected"),
-    [
-        ([FAILED], {}, {}, ["failed"]),
-        ([replace(FAILED, id="deleted")], {}, {}, []),
-        ([signal_of(None)], {}, {}, []),
-        ([FAILED], {"failures": 2}, {}, []),
-        ([FAILED], {}, {"stopped_at": NOW}, []),
-        ([FAILED, UP], {}, {}, ["failed, recovered"]),
-        ([FAILED, UP, FAILED], {}, {}, ["failed"]),
-        ([FAILED, PAUSED, FAILED], {}, {}, ["failed, paused", "failed"]),
-        ([LATE, replace(FAILED, joins_only=True)], {}, {}, ["late"]),
-        ([FAILED, replace(LATE, after_success=True)], {}, {}, ["late"]),
-        ([FAILED, replace(LATE, lasted=9)], {"longest": 8}, {}, ["overrun"]),
-        ([FAILED, replace(LATE, lasted=9)], {"longest": 9}, {}, ["failed, recovered"]),
-        ([UNPROVEN], {}, {}, ["unproven"]),
-        ([UNPROVEN], {"failures": 4}, {}, []),
-        ([UNPROVEN, UNPROVEN], {}, {}, ["unproven"]),
-        ([LATE, UNPROVEN], {}, {}, ["late"]),
-        ([UNPROVEN, FAILED], {}, {}, ["unproven, superseded", "failed"]),
-        ([UNPROVEN, FAILED], {"failures": 2}, {}, ["unproven"]),
-        ([UNPROVEN, IN_ITS_CHANCE], {}, {}, ["unproven"]),
-        ([UNPROVEN, replace(LATE, joins_only=True)], {}, {}, ["unproven"]),
-        ([IN_ITS_CHANCE, UNPROVEN], {}, {}, ["failed, superseded", "unproven"]),
-        ([FAILED, UP, UNPROVEN], {}, {}, ["failed, recovered", "unproven"]),
-        ([share(9)], {}, {}, []),
-        ([share(9)], {"failures": 2}, {}, ["degraded"]),
-        ([share(8)], {"failures": 2}, {}, []),
-        ([share(9)], {}, {"failures": 2}, ["degraded"]),
-        ([share(9), UP], {"failures": 2}, {}, ["degraded"]),
-        ([share(9), share(5, UP)], {"failures": 2}, {}, ["degraded"]),
-        ([share(9), share(4, UP)], {"failures": 2}, {}, ["degraded, recovered"]),
-        ([share(9), PAUSED], {"failures": 2}, {}, ["degraded, paused"]),
-        ([IN_ITS_CHANCE, share(9, follows_alert=True)], {}, {"failures": 2}, ["failed"]),
-        (
+    {
+        "a failure opens an incident": ([FAILED], {}, {}, ["failed"]),
+        "a deleted subject opens none": ([replace(FAILED, id="deleted")], {}, {}, []),
+        "a signal without a problem opens none": ([signal_of(None)], {}, {}, []),
+        "a rule tolerates a single failure": ([FAILED], {"failures": 2}, {}, []),
+        "a stopped job opens none": ([FAILED], {}, {"stopped_at": NOW}, []),
+        "a success closes it": ([FAILED, UP], {}, {}, ["failed, recovered"]),
+        "a relapse reopens it": ([FAILED, UP, FAILED], {}, {}, ["failed"]),
+        "a pause separates them": ([FAILED, PAUSED, FAILED], {}, {}, ["failed, paused", "failed"]),
+        "a join changes no entry": ([LATE, replace(FAILED, joins_only=True)], {}, {}, ["late"]),
+        "a success ends a failure": ([FAILED, replace(LATE, after_success=True)], {}, {}, ["late"]),
+        "a slow success becomes an overrun": (
+            [FAILED, replace(LATE, lasted=9)],
+            {"longest": 8},
+            {},
+            ["overrun"],
+        ),
+        "a success within its limit is a recovery": (
+            [FAILED, replace(LATE, lasted=9)],
+            {"longest": 9},
+            {},
+            ["failed, recovered"],
+        ),
+        "missing proof warns": ([UNPROVEN], {}, {}, ["unproven"]),
+        "a rule tolerates more unproven runs": ([UNPROVEN], {"failures": 4}, {}, []),
+        "a repeated warning stays one": ([UNPROVEN, UNPROVEN], {}, {}, ["unproven"]),
+        "a subject in an incident gets no warning": ([LATE, UNPROVEN], {}, {}, ["late"]),
+        "alerts replace warnings": ([UNPROVEN, FAILED], {}, {}, ["unproven, superseded", "failed"]),
+        "a tolerated failure leaves it": ([UNPROVEN, FAILED], {"failures": 2}, {}, ["unproven"]),
+        "a second chance leaves the warning": ([UNPROVEN, IN_ITS_CHANCE], {}, {}, ["unproven"]),
+        "a signal that only joins leaves the warning": (
+            [UNPROVEN, replace(LATE, joins_only=True)],
+            {},
+            {},
+            ["unproven"],
+        ),
+        "a warning replaces an unannounced failure": (
+            [IN_ITS_CHANCE, UNPROVEN],
+            {},
+            {},
+            ["failed, superseded", "unproven"],
+        ),
+        "a warning does not reopen an alert": (
+            [FAILED, UP, UNPROVEN],
+            {},
+            {},
+            ["failed, recovered", "unproven"],
+        ),
+        "where each failure alerts no share warns": ([share(9)], {}, {}, []),
+        "tolerated failures warn by their share": ([share(9)], {"failures": 2}, {}, ["degraded"]),
+        "exactly the allowed share is tolerated": ([share(8)], {"failures": 2}, {}, []),
+        "a subject's own tolerance counts too": ([share(9)], {}, {"failures": 2}, ["degraded"]),
+        "one success does not end the warning": ([share(9), UP], {"failures": 2}, {}, ["degraded"]),
+        "over half the limit warns": ([share(9), share(5, UP)], {"failures": 2}, {}, ["degraded"]),
+        "the warning ends at half the limit": (
+            [share(9), share(4, UP)],
+            {"failures": 2},
+            {},
+            ["degraded, recovered"],
+        ),
+        "a pause ends the warning": ([share(9), PAUSED], {"failures": 2}, {}, ["degraded, paused"]),
+        "a job that alerts each time needs no warning": (
+            [IN_ITS_CHANCE, share(9, follows_alert=True)],
+            {},
+            {"failures": 2},
+            ["failed"],
+        ),
+        "a rule's own share warns despite the alerts": (
             [IN_ITS_CHANCE, share(9, follows_alert=True)],
             {"failed_percent": 10},
             {},
             ["failed, superseded", "degraded"],
         ),
-    ],
+    },
 )
 def test_signals_leave_one_open_incident_in_which_alerts_outrank_warnings(
     signals, rule, info, expected

@@ -13,6 +13,7 @@ from tests.support.alerts.states import (
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.grouping.incident_choice import (
     can_join_incident,
     choose_by_cause,
@@ -102,27 +103,37 @@ def test_a_job_joins_the_incident_of_its_parent_its_runner_or_its_children(state
 TWINS = failing("degraded", "component", tags=("twin_hosts",))
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "info", "alert", "joins"),
-    [
-        ({}, {}, {}, True),
-        ({"cause": "other"}, {}, {}, False),
-        ({"joined_at": minute(-6)}, {}, {}, False),
-        ({"joined_at": minute(-6)}, {}, {"subject": failing("silent")}, True),
-        ({"severity": "warning"}, {}, {}, True),
-        ({"expires_at": minute(9)}, {}, {}, False),
-        ({"expires_at": minute(9)}, {"one_off": True}, {}, True),
-        ({"route": ("email", "chat")}, {}, {}, False),
-        ({}, {}, {"channels": ("email", "chat")}, False),
-        ({"remind": HOUR}, {}, {}, False),
-        ({"subjects": 9_999}, {}, {}, True),
-        ({"subjects": 10_000}, {}, {}, False),
-        ({"subjects": 10_000}, {"id": "parent"}, {}, True),
-        ({}, {}, {"subject": TWINS}, True),
-        ({}, {}, {"subject": TWINS, "severity": "warning"}, False),
-        ({"cause": "other"}, {"parent": "parent"}, {}, True),
-        ({"cause": "failed_share"}, {"parent": "parent"}, {"subject": failing("degraded")}, False),
-    ],
+    {
+        "the same cause within five minutes joins": ({}, {}, {}, True),
+        "another cause is another outage": ({"cause": "other"}, {}, {}, False),
+        "a later failure is another outage": ({"joined_at": minute(-6)}, {}, {}, False),
+        "a silent subject joins at any time": (
+            {"joined_at": minute(-6)},
+            {},
+            {"subject": failing("silent")},
+            True,
+        ),
+        "another severity does not keep it out": ({"severity": "warning"}, {}, {}, True),
+        "a job stays apart from one-off calls": ({"expires_at": minute(9)}, {}, {}, False),
+        "one-off calls share an incident": ({"expires_at": minute(9)}, {"one_off": True}, {}, True),
+        "the incident has a further channel": ({"route": ("email", "chat")}, {}, {}, False),
+        "the alert has a further channel": ({}, {}, {"channels": ("email", "chat")}, False),
+        "other reminders keep it out": ({"remind": HOUR}, {}, {}, False),
+        "the last place can be taken": ({"subjects": 9_999}, {}, {}, True),
+        "a full incident takes nobody new": ({"subjects": 10_000}, {}, {}, False),
+        "a full incident takes a member back": ({"subjects": 10_000}, {"id": "parent"}, {}, True),
+        "a quiet subject joins at the same severity": ({}, {}, {"subject": TWINS}, True),
+        "a quiet one would hide there": ({}, {}, {"subject": TWINS, "severity": "warning"}, False),
+        "a parent takes it for any cause": ({"cause": "other"}, {"parent": "parent"}, {}, True),
+        "a warning does not join its parent": (
+            {"cause": "failed_share"},
+            {"parent": "parent"},
+            {"subject": failing("degraded")},
+            False,
+        ),
+    },
 )
 def test_a_subject_joins_a_recent_outage_with_its_very_routing_or_its_parent(
     state, info, alert, joins

@@ -13,6 +13,7 @@ from tests.support.alerts.states import (
 from tests.support.build import DAY, MINUTE, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.grouping.membership import (
     join_incident,
     leave_incident,
@@ -82,38 +83,56 @@ def test_a_relapse_leaves_the_healthy_time_out_of_the_downtime(subjects, since, 
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "one_off", "alert", "is_member", "expected"),
-    [
-        (
+    {
+        "a new subject is counted and becomes the newest": (
             {},
             False,
             {},
             False,
             {"down": 2, "subjects": 2, "joined_at": NOW, "newest": ("sync",), "expires_at": None},
         ),
-        ({}, False, {}, True, {"down": 2, "subjects": 1}),
-        ({"joined_at": NOW}, False, {}, True, {"joined_at": NOW + 1}),
-        ({"joined_at": NOW}, False, {}, False, {"joined_at": NOW}),
-        ({"expires_at": minute(9)}, True, {}, False, {"expires_at": NOW + DAY}),
-        ({"expires_at": minute(9)}, False, {}, False, {"expires_at": None}),
-        ({}, True, {}, False, {"expires_at": None}),
-        ({"newest": ("old",) * 20}, False, {}, False, {"newest": ("old",) * 19 + ("sync",)}),
-        (
+        "a member is not counted twice": ({}, False, {}, True, {"down": 2, "subjects": 1}),
+        "a member gets a later time": ({"joined_at": NOW}, False, {}, True, {"joined_at": NOW + 1}),
+        "the count orders a newcomer": ({"joined_at": NOW}, False, {}, False, {"joined_at": NOW}),
+        "a one-off call extends the expiry": (
+            {"expires_at": minute(9)},
+            True,
+            {},
+            False,
+            {"expires_at": NOW + DAY},
+        ),
+        "a recurring job removes the expiry": (
+            {"expires_at": minute(9)},
+            False,
+            {},
+            False,
+            {"expires_at": None},
+        ),
+        "a one-off call adds no expiry": ({}, True, {}, False, {"expires_at": None}),
+        "only the twenty newest are kept": (
+            {"newest": ("old",) * 20},
+            False,
+            {},
+            False,
+            {"newest": ("old",) * 19 + ("sync",)},
+        ),
+        "an alert ends the silence and adds its severity and channels": (
             {"silenced_until": minute(9), "severity": "info"},
             False,
             {"channels": ("chat", "email")},
             False,
             {"silenced_until": None, "severity": "critical", "route": ("email", "chat")},
         ),
-        (
+        "a silenced alert keeps the silence": (
             {"silenced_until": minute(9)},
             False,
             {"silenced_until": minute(5)},
             False,
             {"silenced_until": minute(9)},
         ),
-    ],
+    },
 )
 def test_a_subject_that_joins_gets_the_newest_position_and_adds_its_routing(
     state, one_off, alert, is_member, expected
@@ -133,18 +152,28 @@ def earlier(trouble="failed", **fields):
     return failing(trouble, **{"since": minute(-9), "last_at": minute(-5)} | fields)
 
 
-@pytest.mark.parametrize(
+@table(
     ("stored", "new", "succeeded", "expected"),
-    [
-        (earlier(), failing(count=2), False, {"since": minute(-9), "count": 2, "joined": (0, 0)}),
-        (earlier("late"), failing("late"), False, {"since": minute(-9), "joined": (0, 0)}),
-        (
+    {
+        "a further failure keeps the start and is no news": (
+            earlier(),
+            failing(count=2),
+            False,
+            {"since": minute(-9), "count": 2, "joined": (0, 0)},
+        ),
+        "a further delay is no news": (
+            earlier("late"),
+            failing("late"),
+            False,
+            {"since": minute(-9), "joined": (0, 0)},
+        ),
+        "a failure after a delay is news": (
             earlier("late"),
             failing(),
             False,
             {"trouble": "failed", "since": minute(-9), "joined": (NOW, 1)},
         ),
-        (
+        "a failure stays and notes the later misses": (
             earlier(),
             failing("missed", since=minute(-1), waits_until=minute(9)),
             False,
@@ -155,51 +184,91 @@ def earlier(trouble="failed", **fields):
                 "waits_until": minute(9),
             },
         ),
-        (earlier(), failing("missed", since=minute(-5)), False, {"missed_since": None}),
-        (earlier(), failing("missed", since=minute(-6)), False, {"missed_since": None}),
-        (
+        "a miss at the time of the failure is not noted": (
+            earlier(),
+            failing("missed", since=minute(-5)),
+            False,
+            {"missed_since": None},
+        ),
+        "a miss before the failure is not noted": (
+            earlier(),
+            failing("missed", since=minute(-6)),
+            False,
+            {"missed_since": None},
+        ),
+        "further misses keep the first one's time": (
             earlier(missed_since=minute(-3)),
             failing("missed", since=minute(-6)),
             False,
             {"missed_since": minute(-3), "missed_at": NOW},
         ),
-        (earlier(), failing("late"), False, {"trouble": "failed", "missed_since": None}),
-        (earlier(), failing("missed"), True, {"trouble": "missed", "since": NOW}),
-        (earlier("missed"), failing("late"), False, {"trouble": "missed"}),
-        (earlier("missed"), failing("stale"), False, {"trouble": "stale"}),
-        (earlier("late"), failing("missed"), False, {"trouble": "missed"}),
-        (
+        "a delay does not hide a failure": (
+            earlier(),
+            failing("late"),
+            False,
+            {"trouble": "failed", "missed_since": None},
+        ),
+        "a success in between ends the failure": (
+            earlier(),
+            failing("missed"),
+            True,
+            {"trouble": "missed", "since": NOW},
+        ),
+        "a job's delay does not hide its miss": (
+            earlier("missed"),
+            failing("late"),
+            False,
+            {"trouble": "missed"},
+        ),
+        "an equally severe problem replaces a miss": (
+            earlier("missed"),
+            failing("stale"),
+            False,
+            {"trouble": "stale"},
+        ),
+        "a miss replaces a delay": (
+            earlier("late"),
+            failing("missed"),
+            False,
+            {"trouble": "missed"},
+        ),
+        "a monitor shows its newest problem": (
             earlier("missed", kind="monitor"),
             failing("overrun", "monitor"),
             False,
             {"trouble": "overrun"},
         ),
-        (
+        "an offline runner does not excuse an earlier miss": (
             earlier("missed"),
             failing("missed", offline_runners=("web1",)),
             False,
             {"offline_runners": ()},
         ),
-        (
+        "after a success the offline runner is the cause": (
             earlier("missed"),
             failing("missed", offline_runners=("web1",)),
             True,
             {"offline_runners": ("web1",)},
         ),
-        (
+        "waiting for an offline runner is no news": (
             earlier("late"),
             failing("missed", offline_runners=("web1",)),
             False,
             {"offline_runners": ("web1",), "joined": (0, 0)},
         ),
-        (
+        "a further failure keeps a rule's pause": (
             earlier(is_paused=True, changed="paused"),
             failing(),
             False,
             {"is_paused": True, "changed": "paused"},
         ),
-        (earlier(is_paused=True), failing("late"), True, {"trouble": "failed"}),
-    ],
+        "a success does not clear a job that a rule has paused": (
+            earlier(is_paused=True),
+            failing("late"),
+            True,
+            {"trouble": "failed"},
+        ),
+    },
 )
 def test_a_further_problem_replaces_the_entry_unless_the_old_one_says_more(
     stored, new, succeeded, expected
@@ -237,10 +306,10 @@ def test_a_silenced_alert_changes_only_a_silenced_incident(incident_until, alert
     assert paused.newest == ("old",) * 19 + ("sync" if is_merged else "old",)
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "trouble", "closing", "expected"),
-    [
-        (
+    {
+        "a recovery closes it with the mark's author and note": (
             {},
             "failed",
             "recovered",
@@ -253,19 +322,39 @@ def test_a_silenced_alert_changes_only_a_silenced_incident(incident_until, alert
                 "notify_recovery": True,
             },
         ),
-        ({"down": 0}, "failed", "recovered", {"open": False}),
-        ({"down": 2}, "failed", "recovered", {"down": 1, "open": True, "closed_note": None}),
-        (
+        "a count below zero closes it too": ({"down": 0}, "failed", "recovered", {"open": False}),
+        "it stays open while another is down": (
+            {"down": 2},
+            "failed",
+            "recovered",
+            {"down": 1, "open": True, "closed_note": None},
+        ),
+        "a pause is no recovery": (
             {},
             "failed",
             "paused",
             {"closing": "paused", "has_recovery": False, "closed_by": None, "closed_note": None},
         ),
-        ({"has_recovery": True}, "failed", "paused", {"has_recovery": True}),
-        ({"severity": "warning"}, "silent", "recovered", {"notify_recovery": False}),
-        ({}, "silent", "recovered", {"notify_recovery": True}),
-        ({"severity": "warning"}, "late", "recovered", {"notify_recovery": True}),
-    ],
+        "a pause keeps an earlier recovery": (
+            {"has_recovery": True},
+            "failed",
+            "paused",
+            {"has_recovery": True},
+        ),
+        "a warning about a doubt ends quietly": (
+            {"severity": "warning"},
+            "silent",
+            "recovered",
+            {"notify_recovery": False},
+        ),
+        "a critical doubt ends with news": ({}, "silent", "recovered", {"notify_recovery": True}),
+        "another warning's end is announced": (
+            {"severity": "warning"},
+            "late",
+            "recovered",
+            {"notify_recovery": True},
+        ),
+    },
 )
 def test_the_last_subject_to_leave_closes_its_incident(state, trouble, closing, expected):
     after, subject = leave_incident(

@@ -15,6 +15,7 @@ from tests.support.alerts.states import (
 )
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType, Closing, Severity
 from tocsin.domain.alerts.incident_lifecycle import close_incident
 from tocsin.domain.alerts.incident_state import IncidentState
@@ -175,14 +176,14 @@ def test_a_message_that_notifies_nobody_leaves_a_reminder_due(message, pending):
     assert schedule(state, received=receipt).pending == pending
 
 
-@pytest.mark.parametrize(
+@table(
     ("first_combined_id", "message", "combined", "sequence"),
-    [
-        (None, "opened", None, 1),
-        (None, "escalated", None, 2),
-        (None, "opened", "storm", 2),
-        ("storm", "opened", None, 2),
-    ],
+    {
+        "a retry may be dropped as a duplicate": (None, "opened", None, 1),
+        "another type is another message": (None, "escalated", None, 2),
+        "joining a combined message makes it new": (None, "opened", "storm", 2),
+        "leaving a combined message makes it new": ("storm", "opened", None, 2),
+    },
 )
 def test_only_a_repeated_single_message_keeps_its_key(
     first_combined_id, message, combined, sequence
@@ -208,14 +209,14 @@ def test_a_silence_lets_only_acknowledgements_through(change, usual, silenced):
     assert pending == [usual, silenced]
 
 
-@pytest.mark.parametrize(
+@table(
     ("closing", "needs_resolve", "pending", "priority"),
-    [
-        (Closing.RECOVERED, False, None, None),
-        (Closing.RECOVERED, True, "changed", MessagePriority.RESOLVE),
-        (Closing.BY_HAND, False, "closed", MessagePriority.RECOVERY),
-        (Closing.PAUSED, True, "closed", MessagePriority.RESOLVE),
-    ],
+    {
+        "without an open alert nothing is sent": (Closing.RECOVERED, False, None, None),
+        "an alert resolves quietly": (Closing.RECOVERED, True, "changed", MessagePriority.RESOLVE),
+        "a manual close is announced": (Closing.BY_HAND, False, "closed", MessagePriority.RECOVERY),
+        "a pause resolves the alert": (Closing.PAUSED, True, "closed", MessagePriority.RESOLVE),
+    },
 )
 def test_turning_recoveries_off_still_resolves_alerts(closing, needs_resolve, pending, priority):
     state = replace(RECOVERED, closing=closing, notify_recovery=False)
@@ -433,23 +434,38 @@ CHILD = failing("missed", caused_by=("parent",), joined=(minute(-1), 2))
 HEALED_CHILD = replace(CHILD, recovered_at=NOW)
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "entry", "listed", "expected"),
-    [
-        ({}, {}, [PARENT, HEALED_CHILD], True),
-        ({}, {}, [replace(PARENT, joined=(0, 0)), HEALED_CHILD], True),
-        ({}, {"pending": "reminder"}, [PARENT, HEALED_CHILD], False),
-        ({}, {"received": None}, [PARENT, HEALED_CHILD], False),
-        ({"subjects": 3}, {}, [PARENT, HEALED_CHILD], False),
-        ({}, {}, [PARENT, replace(HEALED_CHILD, caused_by=())], False),
-        ({}, {}, [PARENT, CHILD], False),
-        ({"acknowledged_at": NOW}, {}, [PARENT, CHILD], True),
-        ({"newest_owed": (NOW, 2)}, {}, [PARENT, CHILD], True),
-        ({"acknowledged_at": NOW}, {}, [replace(PARENT, recovered_at=NOW), CHILD], False),
-        ({}, {}, [PARENT, replace(HEALED_CHILD, trouble=AlertType.LATE)], False),
-        ({"acknowledged_at": NOW, "newest_announced": (0, 0)}, {}, [], True),
-        ({"newest_announced": (0, 0)}, {}, [], False),
-    ],
+    {
+        "a healed miss behind a known parent": ({}, {}, [PARENT, HEALED_CHILD], True),
+        "the opener is known too": ({}, {}, [replace(PARENT, joined=(0, 0)), HEALED_CHILD], True),
+        "a reminder still pages": ({}, {"pending": "reminder"}, [PARENT, HEALED_CHILD], False),
+        "a first alert still pages": ({}, {"received": None}, [PARENT, HEALED_CHILD], False),
+        "an unlisted subject may be news": ({"subjects": 3}, {}, [PARENT, HEALED_CHILD], False),
+        "an uncaused miss is news": ({}, {}, [PARENT, replace(HEALED_CHILD, caused_by=())], False),
+        "a child that is still down pages": ({}, {}, [PARENT, CHILD], False),
+        "the cause is acknowledged": ({"acknowledged_at": NOW}, {}, [PARENT, CHILD], True),
+        "the cause is silenced": ({"newest_owed": (NOW, 2)}, {}, [PARENT, CHILD], True),
+        "a recovered parent explains nothing": (
+            {"acknowledged_at": NOW},
+            {},
+            [replace(PARENT, recovered_at=NOW), CHILD],
+            False,
+        ),
+        "a run that only waited was not lost": (
+            {},
+            {},
+            [PARENT, replace(HEALED_CHILD, trouble=AlertType.LATE)],
+            False,
+        ),
+        "after an acknowledgement nothing is news": (
+            {"acknowledged_at": NOW, "newest_announced": (0, 0)},
+            {},
+            [],
+            True,
+        ),
+        "an empty list alone proves nothing": ({"newest_announced": (0, 0)}, {}, [], False),
+    },
 )
 def test_runs_lost_to_a_known_cause_page_nobody_if_they_healed_or_a_person_acted(
     state, entry, listed, expected
@@ -464,29 +480,49 @@ def test_runs_lost_to_a_known_cause_page_nobody_if_they_healed_or_a_person_acted
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("entry", "errors", "channels", "review_at"),
-    [
-        ({}, {}, ("email",), minute(2)),
-        ({"since": minute(-2)}, {}, ("email",), NOW + 30_000),
-        ({"since": minute(-3)}, {}, ("email",), NOW + 30_000),
-        ({"since": minute(-2) + 1, "error": "gone"}, {}, ("email",), NOW + 1),
-        ({"since": minute(-2), "error": "gone"}, {}, ("email", "chat"), minute(2)),
-        ({"since": minute(-3)}, {"email": "gone"}, ("email", "chat"), minute(2)),
-        ({"error": "gone", "permanent_error": True}, {}, ("email", "chat"), minute(2)),
-        (
+    {
+        "a new alert is checked at its deadline": ({}, {}, ("email",), minute(2)),
+        "a slow channel is rechecked soon": ({"since": minute(-2)}, {}, ("email",), NOW + 30_000),
+        "a fallback needs an error": ({"since": minute(-3)}, {}, ("email",), NOW + 30_000),
+        "a failing channel has its two minutes": (
+            {"since": minute(-2) + 1, "error": "gone"},
+            {},
+            ("email",),
+            NOW + 1,
+        ),
+        "after two minutes the fallback is added": (
+            {"since": minute(-2), "error": "gone"},
+            {},
+            ("email", "chat"),
+            minute(2),
+        ),
+        "an error in another incident counts": (
+            {"since": minute(-3)},
+            {"email": "gone"},
+            ("email", "chat"),
+            minute(2),
+        ),
+        "a permanent error falls back at once": (
+            {"error": "gone", "permanent_error": True},
+            {},
+            ("email", "chat"),
+            minute(2),
+        ),
+        "a failing update falls back too": (
             {"since": minute(-3), "error": "gone", "priority": MessagePriority.UPDATE},
             {},
             ("email", "chat"),
             minute(2),
         ),
-        (
+        "an old error with nothing to send is harmless": (
             TOLD | {"pending": None, "priority": None, "since": minute(-3), "error": "gone"},
             {},
             ("email",),
             minute(60),
         ),
-    ],
+    },
 )
 def test_a_failing_channel_gets_a_fallback_once_its_alert_is_two_minutes_overdue(
     entry, errors, channels, review_at

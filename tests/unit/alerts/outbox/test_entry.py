@@ -8,6 +8,7 @@ from tests.support.alerts.states import closed_as, failing, incident_state, noti
 from tests.support.build import NOW, SECOND
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.outbox.entry import (
     as_reported,
@@ -79,10 +80,10 @@ def test_a_message_lists_recoveries_only_if_they_are_all_its_news(receipt, field
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "entry", "message", "combined_id", "expected"),
-    [
-        (
+    {
+        "a single message takes the next number and must be resolved": (
             {},
             {"sequence": 4, "tries": 2},
             "opened",
@@ -96,19 +97,43 @@ def test_a_message_lists_recoveries_only_if_they_are_all_its_news(receipt, field
                 "combined_id": None,
             },
         ),
-        (
+        "a combined message leaves nothing to resolve": (
             {},
             {},
             "opened",
             "c",
             {"unconfirmed.is_combined": True, "needs_resolve": False, "combined_id": "c"},
         ),
-        (closed_as("recovered"), {"combined_id": "b"}, "closed", "c", {"combined_id": "b"}),
-        ({}, {"combined_id": "b"}, "opened", None, {"combined_id": "b"}),
-        ({}, {"unconfirmed": notified(sequence=7)}, "opened", None, {"unconfirmed.sequence": 7}),
-        ({}, {"unconfirmed": notified(sequence=7)}, "reminder", None, {"unconfirmed.sequence": 8}),
-        ({}, {"unconfirmed": notified(sequence=7)}, "changed", None, {"unconfirmed.sequence": 8}),
-        (
+        "a combined recovery keeps the alert's id": (
+            closed_as("recovered"),
+            {"combined_id": "b"},
+            "closed",
+            "c",
+            {"combined_id": "b"},
+        ),
+        "the combined id is kept": ({}, {"combined_id": "b"}, "opened", None, {"combined_id": "b"}),
+        "a retry keeps its number": (
+            {},
+            {"unconfirmed": notified(sequence=7)},
+            "opened",
+            None,
+            {"unconfirmed.sequence": 7},
+        ),
+        "a reminder is no retry": (
+            {},
+            {"unconfirmed": notified(sequence=7)},
+            "reminder",
+            None,
+            {"unconfirmed.sequence": 8},
+        ),
+        "an update is no retry": (
+            {},
+            {"unconfirmed": notified(sequence=7)},
+            "changed",
+            None,
+            {"unconfirmed.sequence": 8},
+        ),
+        "an update announces no new subject or recovery": (
             {"subjects": 2, "revision": 3, "last_recovery": NOW},
             TOLD,
             "changed",
@@ -120,9 +145,21 @@ def test_a_message_lists_recoveries_only_if_they_are_all_its_news(receipt, field
                 "unconfirmed.is_combined": False,
             },
         ),
-        ({"subjects": 2}, TOLD, "grew", None, {"unconfirmed.joined": (minute(-60), 2)}),
-        (closed_as("recovered"), TOLD, "changed", None, {"unconfirmed.open": False}),
-    ],
+        "an alert about growth names the new subjects": (
+            {"subjects": 2},
+            TOLD,
+            "grew",
+            None,
+            {"unconfirmed.joined": (minute(-60), 2)},
+        ),
+        "an update records the close": (
+            closed_as("recovered"),
+            TOLD,
+            "changed",
+            None,
+            {"unconfirmed.open": False},
+        ),
+    },
 )
 def test_an_attempt_records_only_what_its_message_will_prove(
     state, entry, message, combined_id, expected

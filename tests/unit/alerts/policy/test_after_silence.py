@@ -9,6 +9,7 @@ from tests.support.alerts.states import POLICY, alert_about, failing, incident_s
 from tests.support.build import HOUR, MINUTE, NOW, cron, every
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import HOURLY, hourly, minute, monitor_state, open_run
+from tests.support.tables import table
 from tocsin.domain.alerts.policy.after_silence import await_started_run, extend_silence
 from tocsin.domain.alerts.policy.silences import Silence
 from tocsin.domain.monitors.model import MonitorSpec
@@ -42,20 +43,32 @@ def test_a_miss_from_a_silence_waits_for_a_run_that_is_due_within_an_hour(schedu
     assert after.silenced_until == after.subject.quiet_until == until
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "stored", "alert_until", "quiet_until", "silenced_until"),
-    [
-        ({}, {}, None, minute(6), minute(6)),
-        ({"silenced_until": minute(600)}, {}, None, minute(66), minute(66)),
-        ({}, {}, minute(30), None, minute(30)),
-        ({}, {"quiet_until": minute(9)}, minute(30), minute(9), minute(30)),
-        ({}, {"quiet_until": minute(2)}, None, minute(2), minute(2)),
-        ({}, {"quiet_until": minute(1)}, None, minute(1), None),
-        ({}, {"quiet_until": NOW}, None, NOW, None),
-        ({"notified_at": NOW}, {}, None, None, None),
-        ({"silenced_until": None}, {}, None, None, None),
-        ({}, {"trouble": "failed"}, None, None, None),
-    ],
+    {
+        "the silence lasts until the next deadline": ({}, {}, None, minute(6), minute(6)),
+        "a deleted silence counts as ending now": (
+            {"silenced_until": minute(600)},
+            {},
+            None,
+            minute(66),
+            minute(66),
+        ),
+        "it does not begin during a silence": ({}, {}, minute(30), None, minute(30)),
+        "a further silence does not renew it": (
+            {},
+            {"quiet_until": minute(9)},
+            minute(30),
+            minute(9),
+            minute(30),
+        ),
+        "it goes on until its end": ({}, {"quiet_until": minute(2)}, None, minute(2), minute(2)),
+        "at its end the alert is sent": ({}, {"quiet_until": minute(1)}, None, minute(1), None),
+        "once over it does not begin again": ({}, {"quiet_until": NOW}, None, NOW, None),
+        "an announced miss gets none": ({"notified_at": NOW}, {}, None, None, None),
+        "a miss outside a silence gets none": ({"silenced_until": None}, {}, None, None, None),
+        "a failure gets none": ({}, {"trouble": "failed"}, None, None, None),
+    },
 )
 def test_an_unannounced_miss_gets_its_extra_time_once(
     state, stored, alert_until, quiet_until, silenced_until

@@ -6,6 +6,7 @@ from tests.support.alerts.states import failing, signal_of, subject_info
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import HOURLY, minute
+from tests.support.tables import table
 from tocsin.domain.access.audit import SYSTEM, Actor
 from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.policy.codec import (
@@ -55,16 +56,16 @@ def test_a_one_off_alerts_at_its_first_failure():
     assert Rule(failures=5).for_one_off().failures == 1
 
 
-@pytest.mark.parametrize(
+@table(
     ("info", "trouble", "count", "is_paused"),
-    [
-        ({}, "failed", 2, True),
-        ({}, "failed", 3, True),
-        ({}, "failed", 1, False),
-        ({}, "missed", 2, False),
-        ({"kind": "monitor"}, "failed", 2, False),
-        ({"stopped_at": NOW}, "failed", 2, False),
-    ],
+    {
+        "the rule's count pauses it": ({}, "failed", 2, True),
+        "a higher count pauses it too": ({}, "failed", 3, True),
+        "fewer failures are tolerated": ({}, "failed", 1, False),
+        "missed runs are no failures": ({}, "missed", 2, False),
+        "a monitor is never paused": ({"kind": "monitor"}, "failed", 2, False),
+        "a stopped job needs no pause": ({"stopped_at": NOW}, "failed", 2, False),
+    },
 )
 def test_a_rule_pauses_only_an_active_job_that_has_failed_often_enough(
     info, trouble, count, is_paused

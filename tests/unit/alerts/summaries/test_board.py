@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from tests.support.build import every
 from tests.support.monitors.monitors import Watching
 from tests.support.scale import examples
+from tests.support.tables import table
 from tocsin.domain.alerts.summaries.board import (
     MAX_ROWS,
     Board,
@@ -282,13 +283,13 @@ def row_of(watching):
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("interval", "succeeded_at", "status", "expected"),
-    [
-        (DAY, OPENS, "completed", True),
-        (6 * HOUR, OPENS - 1, "waiting", True),
-        (7 * HOUR, OPENS - HOUR, "waiting", False),
-    ],
+    {
+        "a success at the opening counts": (DAY, OPENS, "completed", True),
+        "an earlier success leaves it due": (6 * HOUR, OPENS - 1, "waiting", True),
+        "a run due at the closing is not expected": (7 * HOUR, OPENS - HOUR, "waiting", False),
+    },
 )
 def test_a_row_counts_only_successes_and_due_times_in_the_window(
     interval, succeeded_at, status, expected

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.alerts.alerts import NOW, subject
 from tests.support.fields import assert_fields
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType, Severity
 from tocsin.domain.alerts.summaries.daily_summary import (
     delay_quiet_items,
@@ -100,28 +101,38 @@ def test_a_day_without_a_near_summary_needs_one(last, expected):
     assert is_summarized(100, last) is expected
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "alerted", "options", "is_repeated"),
-    [
-        ({}, None, {}, True),
-        ({"channels": ("other",)}, None, {}, False),
-        ({}, NOW - DAY, {}, True),
-        ({}, NOW - DAY + 1, {}, False),
-        ({"since": NOW}, None, {}, False),
-        ({"since": NOW}, None, {"is_delayed": True}, True),
-        ({"problem": "silent"}, NOW - 7 * DAY + 1, {}, False),
-        ({"problem": "silent"}, NOW - 7 * DAY, {}, True),
-        ({"acknowledged": True}, None, {}, False),
-        ({"silenced_until": NOW}, None, {}, False),
-        ({"silenced_until": NOW, "quiet_until": NOW}, None, {}, True),
-        ({"is_excused": True}, None, {}, False),
-        ({"muted": True}, None, {}, False),
-        ({"changed_at": NOW - 7 * DAY}, None, {}, False),
-        ({"changed_at": NOW - 7 * DAY + 1}, None, {}, True),
-        ({"kind": AttentionKind.CHANNEL, "id": "ops"}, None, {}, False),
-        ({"kind": AttentionKind.CHANNEL, "id": "pager", "since": NOW}, None, {}, True),
-        ({"kind": AttentionKind.CHANNEL, "id": "chat", "channels": ()}, None, {}, True),
-    ],
+    {
+        "an open problem is repeated": ({}, None, {}, True),
+        "another channel's item is left out": ({"channels": ("other",)}, None, {}, False),
+        "a day after its alert it is repeated": ({}, NOW - DAY, {}, True),
+        "a recent alert needs no repeat": ({}, NOW - DAY + 1, {}, False),
+        "a new item came with its own alert": ({"since": NOW}, None, {}, False),
+        "what began in a silence had no alert": ({"since": NOW}, None, {"is_delayed": True}, True),
+        "a doubt waits for a week": ({"problem": "silent"}, NOW - 7 * DAY + 1, {}, False),
+        "a doubt is repeated after a week": ({"problem": "silent"}, NOW - 7 * DAY, {}, True),
+        "an acknowledged item is known": ({"acknowledged": True}, None, {}, False),
+        "a silenced item is left out": ({"silenced_until": NOW}, None, {}, False),
+        "quiet hours only delay it": ({"silenced_until": NOW, "quiet_until": NOW}, None, {}, True),
+        "a forgiven call or resting source is left out": ({"is_excused": True}, None, {}, False),
+        "a muted item is left out": ({"muted": True}, None, {}, False),
+        "after a week it is repeated only weekly": ({"changed_at": NOW - 7 * DAY}, None, {}, False),
+        "until then it is repeated daily": ({"changed_at": NOW - 7 * DAY + 1}, None, {}, True),
+        "it is not told of itself": ({"kind": AttentionKind.CHANNEL, "id": "ops"}, None, {}, False),
+        "another failing channel is named at once": (
+            {"kind": AttentionKind.CHANNEL, "id": "pager", "since": NOW},
+            None,
+            {},
+            True,
+        ),
+        "a failing channel concerns all others": (
+            {"kind": AttentionKind.CHANNEL, "id": "chat", "channels": ()},
+            None,
+            {},
+            True,
+        ),
+    },
 )
 def test_an_item_is_repeated_from_a_day_after_its_alert_until_it_is_a_week_old(
     fields, alerted, options, is_repeated

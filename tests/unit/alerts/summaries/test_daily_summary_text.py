@@ -5,6 +5,7 @@ import pytest
 from tests.support.build import DAY, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.summaries.daily_summary_text import build_daily_summary, build_proof
 from tocsin.domain.attention.items import AttentionItem, AttentionKind, Named
@@ -94,24 +95,24 @@ def test_an_error_is_cut_to_200_characters(length, shown):
     assert build_daily_summary([item(error="x" * length)], "UTC").lines[0].endswith(f". {shown}")
 
 
-@pytest.mark.parametrize(
+@table(
     ("count", "others", "lost_calls", "rest"),
-    [
-        (10, [], 0, []),
-        (11, [], 0, ["and 1 more"]),
-        (
+    {
+        "ten items fit": (10, [], 0, []),
+        "further items are counted": (11, [], 0, ["and 1 more"]),
+        "forgiven calls get a line of their own": (
             10,
             [],
             1,
             ["In the last week, 1 untracked one-off call failed, too rarely for an alert."],
         ),
-        (
+        "a pause takes the last place": (
             12,
             [item("paused")],
             0,
             ["and 3 more", "`tocsin paused` lists the pauses, and how to mark them as intended."],
         ),
-    ],
+    },
 )
 def test_ten_items_are_listed_and_pauses_are_always_among_them(count, others, lost_calls, rest):
     summary = build_daily_summary(

@@ -5,6 +5,7 @@ import pytest
 from tests.support.build import DAY, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.summaries.daily_window import DAYS, DailyWindow
 
 
@@ -34,18 +35,18 @@ def test_a_window_past_midnight_or_without_valid_days_is_refused(text, days, mes
         DailyWindow.parse(text, days=days)
 
 
-@pytest.mark.parametrize(
+@table(
     ("text", "days", "now", "expected"),
-    [
-        ("01:30-06:45", DAYS, minute(90) - 1, None),
-        ("01:30-06:45", DAYS, minute(90), (minute(90), minute(405))),
-        ("01:30-06:45", DAYS, minute(405) - 1, (minute(90), minute(405))),
-        ("01:30-06:45", DAYS, minute(405), None),
-        ("22:00-02:00", ["Wednesday"], NOW, (minute(-120), minute(120))),
-        ("22:00-02:00", ["thu"], NOW, None),
-        ("00:00-24:00", DAYS, NOW, (NOW, NOW + DAY)),
-        ("00:00-24:00", ["thu"], NOW + DAY - 1, (NOW, NOW + DAY)),
-    ],
+    {
+        "it is closed before its opening": ("01:30-06:45", DAYS, minute(90) - 1, None),
+        "the opening is included": ("01:30-06:45", DAYS, minute(90), (minute(90), minute(405))),
+        "it is open to the end": ("01:30-06:45", DAYS, minute(405) - 1, (minute(90), minute(405))),
+        "the closing is excluded": ("01:30-06:45", DAYS, minute(405), None),
+        "its first day counts": ("22:00-02:00", ["Wednesday"], NOW, (minute(-120), minute(120))),
+        "a night that begins later is not open yet": ("22:00-02:00", ["thu"], NOW, None),
+        "a whole day opens at midnight": ("00:00-24:00", DAYS, NOW, (NOW, NOW + DAY)),
+        "a whole day lasts to midnight": ("00:00-24:00", ["thu"], NOW + DAY - 1, (NOW, NOW + DAY)),
+    },
 )
 def test_a_window_includes_its_opening_but_not_its_closing(text, days, now, expected):
     assert DailyWindow.parse(text, days=days).current_range(now) == expected
