@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.access.access import build_key
+from tests.support.tables import table
 from tocsin.domain.access.people import OWN_ISSUER, Link, Person, keys_made_by, person_id
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.access.roles import Roles
@@ -13,15 +14,15 @@ def identity(issuer=OWN_ISSUER, subject="u1", name="Kim"):
     return Identity(issuer=issuer, subject=subject, name=name, conditions=frozenset())
 
 
-@pytest.mark.parametrize(
+@table(
     ("issuer", "password", "now", "status"),
-    [
-        (OWN_ISSUER, None, 9, "invited"),
-        (OWN_ISSUER, None, 10, "expired"),
-        (OWN_ISSUER, "hash", 9, "active"),
-        (OWN_ISSUER, "hash", 10, "active"),
-        ("provider", None, 10, "active"),
-    ],
+    {
+        "a valid link is an invitation": (OWN_ISSUER, None, 9, "invited"),
+        "an unused link expires": (OWN_ISSUER, None, 10, "expired"),
+        "a password counts despite an open link": (OWN_ISSUER, "hash", 9, "active"),
+        "a password outlasts the link": (OWN_ISSUER, "hash", 10, "active"),
+        "single sign-on needs no password": ("provider", None, 10, "active"),
+    },
 )
 def test_an_account_without_a_password_has_the_status_of_its_link(issuer, password, now, status):
     link = Link(hash="", expires_at=10, issuer_id=None)

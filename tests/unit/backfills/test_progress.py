@@ -18,6 +18,7 @@ from tests.support.build import (
     new_job,
 )
 from tests.support.store.stores import InMemory
+from tests.support.tables import table
 from tests.unit.periods.runs import JOB, run
 from tocsin.domain.backfills.model import (
     Backfill,
@@ -191,14 +192,14 @@ def hourly(**fields):
     return job("load", every(HOUR), created_at=NOW + DAY, **fields)
 
 
-@pytest.mark.parametrize(
+@table(
     ("overlap", "hour", "trigger", "wait"),
-    [
-        ("allow", 5, "schedule", None),
-        ("allow", 0, "schedule", "other_run"),
-        ("allow", 5, "backfill", "other_run"),
-        ("skip", 5, "schedule", "other_run"),
-    ],
+    {
+        "another time may run beside it": ("allow", 5, "schedule", None),
+        "the same time must not run twice at once": ("allow", 0, "schedule", "other_run"),
+        "it waits for a backfill's run": ("allow", 5, "backfill", "other_run"),
+        "a job that forbids overlap makes it wait": ("skip", 5, "schedule", "other_run"),
+    },
 )
 async def test_a_backfill_waits_for_any_run_that_it_must_not_overlap(overlap, hour, trigger, wait):
     load = hourly(overlap=Overlap(overlap))

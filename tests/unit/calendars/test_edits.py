@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.build import HOUR, NOW, job
 from tests.support.monitors.monitors import monitor
+from tests.support.tables import table
 from tests.unit.schedule.office import at, closing, schedule
 from tocsin.domain.calendars.dates import DateRange, remove_days
 from tocsin.domain.calendars.edits import edit_job, edit_monitor, find_postponed_run
@@ -95,15 +96,15 @@ def test_a_calendar_ends_with_its_holidays_or_its_own_date(until, known):
     assert Calendar(holidays=holidays, until=until).last_known_day == known
 
 
-@pytest.mark.parametrize(
+@table(
     ("times", "was", "due", "postponed"),
-    [
-        (PAYDAY, WEDNESDAY, THURSDAY, WEDNESDAY),
-        (PAYDAY, THURSDAY, IN_MAY, None),
-        (PAYDAY, None, THURSDAY, None),
-        (PAYDAY, WEDNESDAY, None, None),
-        (schedule("0 7 22 * *"), WEDNESDAY, THURSDAY, None),
-    ],
+    {
+        "a due run has moved to the future": (PAYDAY, WEDNESDAY, THURSDAY, WEDNESDAY),
+        "a run that was not yet due is not outstanding": (PAYDAY, THURSDAY, IN_MAY, None),
+        "no run was due before": (PAYDAY, None, THURSDAY, None),
+        "no run is due afterwards": (PAYDAY, WEDNESDAY, None, None),
+        "without a calendar nothing moves": (schedule("0 7 22 * *"), WEDNESDAY, THURSDAY, None),
+    },
 )
 def test_only_an_outstanding_run_that_a_calendar_moves_is_postponed(times, was, due, postponed):
     before, after = (MonitorState(since=NOW, due_at=time) for time in (was, due))

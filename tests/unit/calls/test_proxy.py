@@ -2,19 +2,56 @@
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.calls.proxy import ProxyRules, parse_proxy, tunnel_target
 
 
-@pytest.mark.parametrize(
+@table(
     ("text", "host", "port", "literal", "place"),
-    [
-        ("http://proxy:3128", "proxy", 3128, False, "the proxy proxy:3128"),
-        (" HTTP://Proxy.Example.:80/ ", "proxy.example", 80, False, "the proxy proxy.example:80"),
-        ("http://bücher.example:1", "xn--bcher-kva.example", 1, False, None),
-        ("http://10.0.0.1:8080", "10.0.0.1", 8080, True, "the proxy 10.0.0.1:8080"),
-        ("http://[FD00:0::1]:8080", "fd00::1", 8080, True, "the proxy [fd00::1]:8080"),
-        ("http://u:p@proxy:3128", "proxy", 3128, False, "the proxy proxy:3128"),
-    ],
+    {
+        "a name is kept for the lookup": (
+            "http://proxy:3128",
+            "proxy",
+            3128,
+            False,
+            "the proxy proxy:3128",
+        ),
+        "case, spaces and a final dot are dropped": (
+            " HTTP://Proxy.Example.:80/ ",
+            "proxy.example",
+            80,
+            False,
+            "the proxy proxy.example:80",
+        ),
+        "an international name is encoded": (
+            "http://bücher.example:1",
+            "xn--bcher-kva.example",
+            1,
+            False,
+            None,
+        ),
+        "an IPv4 address needs no lookup": (
+            "http://10.0.0.1:8080",
+            "10.0.0.1",
+            8080,
+            True,
+            "the proxy 10.0.0.1:8080",
+        ),
+        "an IPv6 address is normalized": (
+            "http://[FD00:0::1]:8080",
+            "fd00::1",
+            8080,
+            True,
+            "the proxy [fd00::1]:8080",
+        ),
+        "the label hides the password": (
+            "http://u:p@proxy:3128",
+            "proxy",
+            3128,
+            False,
+            "the proxy proxy:3128",
+        ),
+    },
 )
 def test_a_proxy_url_is_parsed(
     text: str, host: str, port: int, literal: bool, place: str | None

@@ -8,6 +8,7 @@ from html import unescape
 import pytest
 
 from tests.support.alerts.alerts import NOW, notice, subject
+from tests.support.tables import table
 from tocsin.channels.email_message import build_email
 from tocsin.channels.email_outline import outline_email
 from tocsin.channels.links import collect_links
@@ -80,19 +81,29 @@ def test_the_email_counts_the_jobs_that_it_does_not_list(read):
     assert "and 17 more" in read(*map(job, range(60)), more=7)
 
 
-@pytest.mark.parametrize(
+@table(
     ("both", "second", "changes", "command"),
-    [
-        ({}, {}, {}, RETRY),
-        ({"trouble": AlertType.MISSED}, {}, {}, RETRY),
-        ({}, {}, {"namespace": "shop"}, "`tocsin incidents retry 12 --namespace shop`"),
-        ({}, {"needs_check": True}, {}, UNDONE),
-        ({}, {"needs_check": True, "recovered_at": NOW}, {}, UNDONE),
-        ({"trouble": AlertType.OVERRUN}, {}, {}, None),
-        ({"kind": SubjectKind.MONITOR}, {}, {}, None),
-        ({}, {}, {"closed_at": NOW, "closing": Closing.BY_HAND}, None),
-        ({}, {}, {"number": 0, "combined": (notice().incident,) * 2}, None),
-    ],
+    {
+        "failed runs can be retried": ({}, {}, {}, RETRY),
+        "missed runs can be retried": ({"trouble": AlertType.MISSED}, {}, {}, RETRY),
+        "the command names another namespace": (
+            {},
+            {},
+            {"namespace": "shop"},
+            "`tocsin incidents retry 12 --namespace shop`",
+        ),
+        "a call that may have worked needs a check": ({}, {"needs_check": True}, {}, UNDONE),
+        "a recovered job counts too": ({}, {"needs_check": True, "recovered_at": NOW}, {}, UNDONE),
+        "an overrun has lost no run": ({"trouble": AlertType.OVERRUN}, {}, {}, None),
+        "a monitor's runs cannot be retried": ({"kind": SubjectKind.MONITOR}, {}, {}, None),
+        "a closed one needs none": ({}, {}, {"closed_at": NOW, "closing": Closing.BY_HAND}, None),
+        "a combined message has no number to retry": (
+            {},
+            {},
+            {"number": 0, "combined": (notice().incident,) * 2},
+            None,
+        ),
+    },
 )
 def test_the_email_names_a_retry_only_where_it_is_safe(read, both, second, changes, command):
     text = read(job(0, **both), job(1, **both, **second), **changes)

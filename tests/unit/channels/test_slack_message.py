@@ -9,6 +9,7 @@ from tests.support.alerts.alerts import HOSTILE, NOW, incident, notice, subject
 from tests.support.channels.slack import TOKEN, FakeSlack
 from tests.support.channels.slack_blocks import links
 from tests.support.channels.slack_outbox import DOWN, Outbox, failing, made, recovered
+from tests.support.tables import table
 from tocsin.channels.port import Channel, Transport
 from tocsin.channels.slack.channel import Slack
 from tocsin.domain.alerts.incident import AlertType, Closing, Link, Severity
@@ -196,18 +197,18 @@ async def test_a_joining_subject_is_posted_in_the_thread_with_its_mentions(
     assert better.seen == "✅ b: recovered Thu 01:40 (UTC), after 10 min"
 
 
-@pytest.mark.parametrize(
+@table(
     ("mention", "severity", "whom", "notified"),
-    [
-        ("@channel", Severity.CRITICAL, None, {"!channel"}),
-        ("@channel", Severity.WARNING, None, set()),
-        ("@channel", Severity.CRITICAL, "U0000042", {"@U0000042"}),
-        ("@channel", Severity.CRITICAL, "<!here>", {"!channel"}),
-        ("<!here>", Severity.CRITICAL, None, {"!here"}),
-        ("S0000007", Severity.CRITICAL, None, {"!subteam^S0000007"}),
-        ("", Severity.CRITICAL, "channel", set()),
-        ("", Severity.INFO, "<@W0000042>", {"@W0000042"}),
-    ],
+    {
+        "a critical alert has the mention": ("@channel", Severity.CRITICAL, None, {"!channel"}),
+        "a warning mentions nobody": ("@channel", Severity.WARNING, None, set()),
+        "a monitor's own replaces it": ("@channel", Severity.CRITICAL, "U0000042", {"@U0000042"}),
+        "a monitor cannot mention all": ("@channel", Severity.CRITICAL, "<!here>", {"!channel"}),
+        "Slack's own syntax is accepted": ("<!here>", Severity.CRITICAL, None, {"!here"}),
+        "a group is named by its id": ("S0000007", Severity.CRITICAL, None, {"!subteam^S0000007"}),
+        "a monitor cannot mention the channel": ("", Severity.CRITICAL, "channel", set()),
+        "a monitor's mention needs no severity": ("", Severity.INFO, "<@W0000042>", {"@W0000042"}),
+    },
 )
 async def test_an_alert_has_the_configured_mentions(
     slack: FakeSlack,

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, SECOND, every, job, timer, window
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, plan_fires, range_matches_schedule
 from tocsin.domain.dependencies.model import Parent
@@ -26,9 +27,14 @@ def test_a_child_that_catches_up_still_waits_for_its_parents():
     assert [run.awaits_parents for run in plan.executions] == [False, True]
 
 
-@pytest.mark.parametrize(
+@table(
     ("first", "last", "count", "matches"),
-    [(0, 120, 3, True), (0, 120, 2, False), (0, 121, 3, False), (1, 120, 2, False)],
+    {
+        "both ends and the count agree": (0, 120, 3, True),
+        "the count differs": (0, 120, 2, False),
+        "the end is no scheduled time": (0, 121, 3, False),
+        "the start is no scheduled time": (1, 120, 2, False),
+    },
 )
 def test_a_range_matches_a_schedule_by_both_ends_and_its_count(first, last, count, matches):
     assert (

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW
+from tests.support.tables import table
 from tocsin.domain.components.sources import check_sources
 from tocsin.domain.sources.model import AdapterError, Environment, Inventory, Removal, Source
 
@@ -45,14 +46,14 @@ def test_an_empty_inventory_is_a_problem_unless_it_is_certain(is_emptied, count)
     assert len(problems(inventory=Inventory(size=0, is_emptied=is_emptied))) == count
 
 
-@pytest.mark.parametrize(
+@table(
     ("name", "key", "overlap", "count"),
-    [
-        ("staging", "a", 5 * MINUTE, 0),
-        ("staging", "a", 5 * MINUTE + 1, 1),
-        ("live", "b", HOUR, 1),
-        ("", "a", HOUR, 0),
-    ],
+    {
+        "a deploy may overlap briefly": ("staging", "a", 5 * MINUTE, 0),
+        "a longer overlap is a second environment": ("staging", "a", 5 * MINUTE + 1, 1),
+        "another key is another environment": ("live", "b", HOUR, 1),
+        "an unnamed broker may be the same": ("", "a", HOUR, 0),
+    },
 )
 def test_two_environments_are_a_problem_if_they_overlap_for_longer_than_a_deploy(
     name, key, overlap, count

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.build import NOW, SECOND, job
 from tests.support.engine.engine_lab import Bench, many, play
+from tests.support.tables import table
 from tocsin.store.port import ClaimResult
 
 BULK = job(namespace="bulk")
@@ -26,9 +27,14 @@ async def find_overdue(bench, seconds, *, runs=50, late=SECOND, more=False):
     return backlog
 
 
-@pytest.mark.parametrize(
+@table(
     ("seconds", "runs", "late", "saturated"),
-    [(61, 50, 1_000, True), (59, 50, 1_000, False), (61, 49, 1_000, False), (61, 50, 999, False)],
+    {
+        "all three limits are reached": (61, 50, 1_000, True),
+        "less than a minute is a burst": (59, 50, 1_000, False),
+        "fewer runs are no backlog": (61, 49, 1_000, False),
+        "less than a second is not late": (61, 50, 999, False),
+    },
 )
 def test_a_node_is_saturated_by_fifty_runs_a_second_late_for_a_minute(
     seconds, runs, late, saturated

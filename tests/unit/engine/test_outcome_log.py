@@ -1,9 +1,9 @@
 """The log line of each outcome."""
 
-import pytest
 from structlog.testing import capture_logs
 
 from tests.support.build import MINUTE, NOW, attempt, execution, failed_attempt, job
+from tests.support.tables import table
 from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.instant import parse_instant
 from tocsin.engine.outcome_log import log_outcomes
@@ -15,16 +15,16 @@ def logged(**fields):
     return [(batch["log_level"], *line) for batch in batches for line in batch["lines"]]
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "reason", "level", "event"),
-    [
-        (State.SUCCEEDED, None, "info", "succeeded"),
-        (State.CANCELLED, Reason.PAUSED, "info", "cancelled"),
-        (State.FAILED, None, "error", "failed"),
-        (State.SKIPPED, Reason.OVERLAP, "warning", "skipped"),
-        (State.SKIPPED, Reason.NOT_NEEDED, "info", "skipped"),
-        (State.PENDING, None, "warning", "retrying"),
-    ],
+    {
+        "a success is routine": (State.SUCCEEDED, None, "info", "succeeded"),
+        "a pause is intended": (State.CANCELLED, Reason.PAUSED, "info", "cancelled"),
+        "a failure is an error": (State.FAILED, None, "error", "failed"),
+        "an overlap may leave work undone": (State.SKIPPED, Reason.OVERLAP, "warning", "skipped"),
+        "an unneeded standby is routine": (State.SKIPPED, Reason.NOT_NEEDED, "info", "skipped"),
+        "a failure that is retried only warns": (State.PENDING, None, "warning", "retrying"),
+    },
 )
 def test_each_outcome_has_its_event_and_level(state, reason, level, event):
     [(*line, fields)] = logged(state=state, reason=reason, attempts=(attempt(),))

@@ -5,6 +5,7 @@ import pytest
 from tests.support.build import MINUTE, NOW, SECOND, job, node, succeed
 from tests.support.engine.engine_lab import Bench, claim
 from tests.support.store.drive import add, claim_one
+from tests.support.tables import table
 from tocsin.engine.recorder_health import RecorderHealth
 
 
@@ -25,16 +26,16 @@ def finish(bench, names):
         bench.queue.put(succeed(claim(job(name), NOW + number), NOW))
 
 
-@pytest.mark.parametrize(
+@table(
     ("jobs", "seconds", "stuck", "stalled"),
-    [
-        ("", 60, False, False),
-        ("a", 9, False, False),
-        ("a", 10, True, False),
-        ("aa", 60, True, False),
-        ("ab", 59, True, False),
-        ("ab", 60, True, True),
-    ],
+    {
+        "nothing waits to be stored": ("", 60, False, False),
+        "a short wait is normal": ("a", 9, False, False),
+        "ten seconds make a result stuck": ("a", 10, True, False),
+        "one job's results are no stall": ("aa", 60, True, False),
+        "several jobs have a minute": ("ab", 59, True, False),
+        "several jobs for a minute are a stall": ("ab", 60, True, True),
+    },
 )
 async def test_one_result_can_be_stuck_but_a_stall_takes_several_jobs(
     bench, recorder, jobs, seconds, stuck, stalled

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import MINUTE, NOW, execution, job
+from tests.support.tables import table
 from tocsin.domain.executions.finished_runs import Outcomes, Streaks
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import RunContext
@@ -55,14 +56,14 @@ def test_only_a_claimed_run_counts_as_an_aborted_call():
     assert Outcomes(runs, set(), lambda _: True).replaced == {JOB.id: runs[0]}
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "repair", "accepted", "counts"),
-    [
-        ("succeeded", False, True, True),
-        ("succeeded", True, False, False),
-        ("failed", False, True, False),
-        ("failed", True, False, True),
-    ],
+    {
+        "an accepted success counts": ("succeeded", False, True, True),
+        "even a repair's success must be accepted": ("succeeded", True, False, False),
+        "a plain backfill's failure does not count": ("failed", False, True, False),
+        "a failed repair counts": ("failed", True, False, True),
+    },
 )
 def test_a_backfill_concerns_its_job_with_accepted_successes_and_failed_repairs(
     state, repair, accepted, counts

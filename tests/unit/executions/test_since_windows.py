@@ -3,6 +3,7 @@
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, at, cron, every, execution, job, triggered
+from tests.support.tables import table
 from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.executions.run_context import RunContext
 from tocsin.domain.executions.since_windows import (
@@ -30,15 +31,15 @@ def test_a_covered_period_has_an_empty_window_unless_its_run_repeats_or_has_wait
     assert bind_context(execution(JOB, **fields), JOB, NOW).context.since == NOW - length
 
 
-@pytest.mark.parametrize(
+@table(
     ("build", "region", "flags", "partial"),
-    [
-        (triggered, "us", {}, True),
-        (triggered, "eu", {}, False),
-        (triggered, "eu", {"partial": True}, True),
-        (triggered, "us", {"for_children": True}, False),
-        (execution, "us", {}, False),
-    ],
+    {
+        "a trigger with other parameters does other work": (triggered, "us", {}, True),
+        "the default values do the usual work": (triggered, "eu", {}, False),
+        "a partial run stays partial": (triggered, "eu", {"partial": True}, True),
+        "a run for children does the usual work": (triggered, "us", {"for_children": True}, False),
+        "a scheduled run only has an old default": (execution, "us", {}, False),
+    },
 )
 def test_a_run_is_partial_by_its_own_parameters_and_not_by_an_edited_default(
     build, region, flags, partial

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, URL, at, every, job, spec
+from tests.support.tables import table
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.lifecycle import (
     JobDefinition,
@@ -86,14 +87,14 @@ def test_a_job_returns_from_retirement_with_what_is_left_of_its_pause(until, sta
     assert edit_in_file(retired(paused(HOURLY, until)), NOW + MINUTE).job.status == status
 
 
-@pytest.mark.parametrize(
+@table(
     ("away", "planned", "following", "skipped"),
-    [
-        (HOUR, None, 1, []),
-        (HOUR, NOW + HOUR, 2, []),
-        (HOUR + 1, None, 2, [None]),
-        (3 * HOUR, None, 4, [3]),
-    ],
+    {
+        "within an hour the missed run is due": (HOUR, None, 1, []),
+        "a planned time is not repeated": (HOUR, NOW + HOUR, 2, []),
+        "after an hour the run is skipped": (HOUR + 1, None, 2, [None]),
+        "several missed runs are one skipped range": (3 * HOUR, None, 4, [3]),
+    },
 )
 def test_only_a_brief_retirement_is_caught_up(away, planned, following, skipped):
     change = edit_in_file(retired(HOURLY), NOW + away, planned)

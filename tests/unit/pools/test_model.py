@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, failed_attempt
+from tests.support.tables import table
 from tocsin.domain.pools.model import (
     Pool,
     PoolLoad,
@@ -38,20 +39,30 @@ def test_a_full_pool_names_three_jobs(holders, named):
     assert describe_wait(WaitReason.CONCURRENCY, list(holders)) == f"its slots are used by {named}"
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "free", "reason", "ends_at"),
-    [
-        ({}, 3, "node", None),
-        ({"running": 4}, 1, "node", None),
-        ({"running": 5}, 0, "concurrency", None),
-        ({"running": 6}, 0, "concurrency", None),
-        ({"throttled_until": NOW}, 3, "node", None),
-        ({"throttled_until": NOW + 1, "running": 5}, 0, "retry_after", NOW + 1),
-        ({"throttled_until": NOW + 1, "paused": True}, 0, "paused", None),
-        ({"pool": Pool(concurrency=0)}, 0, "paused", None),
-        ({"bucket": TokenBucket(level=0, at=NOW - DAY)}, 3, "node", None),
-        ({"bucket": TokenBucket(level=0, at=NOW - 400)}, 0, "rate", NOW + 600),
-    ],
+    {
+        "an idle pool allows its burst": ({}, 3, "node", None),
+        "concurrency can be stricter than the rate": ({"running": 4}, 1, "node", None),
+        "a full pool starts nothing": ({"running": 5}, 0, "concurrency", None),
+        "an overfull pool has no negative room": ({"running": 6}, 0, "concurrency", None),
+        "an ended Retry-After holds nothing": ({"throttled_until": NOW}, 3, "node", None),
+        "Retry-After is named before concurrency": (
+            {"throttled_until": NOW + 1, "running": 5},
+            0,
+            "retry_after",
+            NOW + 1,
+        ),
+        "a pause is named first": ({"throttled_until": NOW + 1, "paused": True}, 0, "paused", None),
+        "no concurrency is a pause": ({"pool": Pool(concurrency=0)}, 0, "paused", None),
+        "the burst caps savings": ({"bucket": TokenBucket(level=0, at=NOW - DAY)}, 3, "node", None),
+        "a used-up rate waits for its next token": (
+            {"bucket": TokenBucket(level=0, at=NOW - 400)},
+            0,
+            "rate",
+            NOW + 600,
+        ),
+    },
 )
 def test_the_strictest_limit_of_a_pool_applies(fields, free, reason, ends_at):
     pool = Pool.from_json({"rate": "60/minute", "concurrency": 5, "burst": 3, "max_wait": "1m"})

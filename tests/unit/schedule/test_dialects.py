@@ -5,6 +5,7 @@ import itertools
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.schedule import parse_schedule
 from tocsin.domain.schedule.dialects import translate_dialects
@@ -19,60 +20,170 @@ def fires(schedule: object, count: int = 2) -> list[str]:
     return [fire.local[:-6] for fire in parsed.preview_local(NOW, count)]
 
 
-@pytest.mark.parametrize(
+@table(
     ("expression", "dialect", "schedule", "next_fires"),
-    [
+    {
         # From the manual of Quartz, with the dates that its comments promise.
-        (
+        "zero seconds are dropped": (
             "0 0 12 * * ?",
             "Quartz or Spring",
             "0 12 * * *",
             ["2026-06-02T12:00", "2026-06-03T12:00"],
         ),
-        ("0 15 10 ? * MON-FRI", "Quartz or Spring", "15 10 * * MON-FRI", ["2026-06-02T10:15"]),
-        (
+        "named weekdays are kept": (
+            "0 15 10 ? * MON-FRI",
+            "Quartz or Spring",
+            "15 10 * * MON-FRI",
+            ["2026-06-02T10:15"],
+        ),
+        "a star for minutes is kept": (
             "0 * 14 * * ?",
             "Quartz or Spring",
             "* 14 * * *",
             ["2026-06-01T14:01", "2026-06-01T14:02"],
         ),
-        (
+        "a step from zero becomes a star": (
             "0 0/5 14,18 * * ?",
             "Quartz or Spring",
             "*/5 14,18 * * *",
             ["2026-06-01T14:05", "2026-06-01T14:10"],
         ),
-        (
+        "lists and months are kept": (
             "0 10,44 14 ? 3 WED",
             "Quartz or Spring",
             "10,44 14 * 3 WED",
             ["2027-03-03T14:10", "2027-03-03T14:44"],
         ),
-        ("0 15 10 L * ?", "Quartz or Spring", "15 10 L * *", ["2026-06-30T10:15"]),
-        ("0 15 10 LW * ?", "Quartz or Spring", "15 10 LW * *", ["2026-06-30T10:15"]),
-        ("0 0 12 1/5 * ?", "Quartz or Spring", "0 12 1/5 * *", ["2026-06-06T12:00"]),
-        ("0 0 0/1 1/1 * ? *", "Quartz", "0 * * * *", ["2026-06-01T15:00", "2026-06-01T16:00"]),
-        ("0 0 9 ? * L", "Quartz", "0 9 * * SAT", ["2026-06-06T09:00", "2026-06-13T09:00"]),
-        ("0 0 22-2 * * ?", "Quartz or Spring", "0 22-23,0-2 * * *", ["2026-06-01T22:00"]),
-        ("0 0 9 ? NOV-FEB MON", "Quartz or Spring", "0 9 * NOV-12,1-FEB MON", ["2026-11-02T09:00"]),
-        ("15/20 0 9 * * ?", "Quartz or Spring", "15/20 0 9 * * *", ["2026-06-02T09:00:15"]),
-        ("0 0 9 ? * 2-6 *", "Quartz", "0 9 * * MON-FRI", ["2026-06-02T09:00"]),
-        ("0 0 9 * * MON-FRI *", "Quartz or Go's cronexpr", "0 9 * * MON-FRI", ["2026-06-02T09:00"]),
+        "the month's last day is kept": (
+            "0 15 10 L * ?",
+            "Quartz or Spring",
+            "15 10 L * *",
+            ["2026-06-30T10:15"],
+        ),
+        "the month's last weekday is kept": (
+            "0 15 10 LW * ?",
+            "Quartz or Spring",
+            "15 10 LW * *",
+            ["2026-06-30T10:15"],
+        ),
+        "a step of days keeps its start": (
+            "0 0 12 1/5 * ?",
+            "Quartz or Spring",
+            "0 12 1/5 * *",
+            ["2026-06-06T12:00"],
+        ),
+        "steps of one become stars": (
+            "0 0 0/1 1/1 * ? *",
+            "Quartz",
+            "0 * * * *",
+            ["2026-06-01T15:00", "2026-06-01T16:00"],
+        ),
+        "a lone L is Saturday": (
+            "0 0 9 ? * L",
+            "Quartz",
+            "0 9 * * SAT",
+            ["2026-06-06T09:00", "2026-06-13T09:00"],
+        ),
+        "a range across midnight is split": (
+            "0 0 22-2 * * ?",
+            "Quartz or Spring",
+            "0 22-23,0-2 * * *",
+            ["2026-06-01T22:00"],
+        ),
+        "a range across New Year is split": (
+            "0 0 9 ? NOV-FEB MON",
+            "Quartz or Spring",
+            "0 9 * NOV-12,1-FEB MON",
+            ["2026-11-02T09:00"],
+        ),
+        "other seconds are kept": (
+            "15/20 0 9 * * ?",
+            "Quartz or Spring",
+            "15/20 0 9 * * *",
+            ["2026-06-02T09:00:15"],
+        ),
+        "Quartz counts weekdays from Sunday": (
+            "0 0 9 ? * 2-6 *",
+            "Quartz",
+            "0 9 * * MON-FRI",
+            ["2026-06-02T09:00"],
+        ),
+        "names mean the same in both dialects": (
+            "0 0 9 * * MON-FRI *",
+            "Quartz or Go's cronexpr",
+            "0 9 * * MON-FRI",
+            ["2026-06-02T09:00"],
+        ),
         # From the manual of EventBridge.
-        ("cron(15 12 * * ? *)", "AWS", "15 12 * * *", ["2026-06-02T12:15"]),
-        ("cron(0 18 ? * MON-FRI *)", "AWS", "0 18 * * MON-FRI", ["2026-06-01T18:00"]),
-        ("cron(0 8 1 * ? *)", "AWS", "0 8 1 * *", ["2026-07-01T08:00"]),
-        ("cron(0/15 * * * ? *)", "AWS", "*/15 * * * *", ["2026-06-01T14:15"]),
-        ("cron(0 9 ? * 2#1 *)", "AWS", "0 9 * * MON#1", ["2026-07-06T09:00"]),
-        ("cron(0 9 ? * 6L *)", "AWS", "0 9 * * FRIL", ["2026-06-26T09:00"]),
-        ("cron(0 9 ? * 7-1 *)", "AWS", "0 9 * * SAT,SUN", ["2026-06-06T09:00", "2026-06-07T09:00"]),
-        ("0 10 * * ? *", "AWS", "0 10 * * *", ["2026-06-02T10:00", "2026-06-03T10:00"]),
-        ("0 10 ? * 2-6 *", "AWS", "0 10 * * MON-FRI", ["2026-06-02T10:00"]),
-        ("0 10 * * MON-FRI *", "AWS", "0 10 * * MON-FRI", ["2026-06-02T10:00"]),
-        ("* * ? * *", "Kubernetes or AWS", "* * * * *", ["2026-06-01T14:01"]),
-        ("@minutely", "Dkron", "* * * * *", ["2026-06-01T14:01"]),
-        ("@quarterly", "systemd", "0 0 1 */3 *", ["2026-07-01T00:00", "2026-10-01T00:00"]),
-    ],
+        "the wrapper and the year are dropped": (
+            "cron(15 12 * * ? *)",
+            "AWS",
+            "15 12 * * *",
+            ["2026-06-02T12:15"],
+        ),
+        "AWS's named weekdays are kept": (
+            "cron(0 18 ? * MON-FRI *)",
+            "AWS",
+            "0 18 * * MON-FRI",
+            ["2026-06-01T18:00"],
+        ),
+        "a month's day is kept": ("cron(0 8 1 * ? *)", "AWS", "0 8 1 * *", ["2026-07-01T08:00"]),
+        "AWS's step from zero becomes a star": (
+            "cron(0/15 * * * ? *)",
+            "AWS",
+            "*/15 * * * *",
+            ["2026-06-01T14:15"],
+        ),
+        "a month's first weekday gets its name": (
+            "cron(0 9 ? * 2#1 *)",
+            "AWS",
+            "0 9 * * MON#1",
+            ["2026-07-06T09:00"],
+        ),
+        "a month's last weekday gets its name": (
+            "cron(0 9 ? * 6L *)",
+            "AWS",
+            "0 9 * * FRIL",
+            ["2026-06-26T09:00"],
+        ),
+        "a range across the weekend is listed": (
+            "cron(0 9 ? * 7-1 *)",
+            "AWS",
+            "0 9 * * SAT,SUN",
+            ["2026-06-06T09:00", "2026-06-07T09:00"],
+        ),
+        "the question mark shows AWS without a wrapper": (
+            "0 10 * * ? *",
+            "AWS",
+            "0 10 * * *",
+            ["2026-06-02T10:00", "2026-06-03T10:00"],
+        ),
+        "AWS counts weekdays from Sunday": (
+            "0 10 ? * 2-6 *",
+            "AWS",
+            "0 10 * * MON-FRI",
+            ["2026-06-02T10:00"],
+        ),
+        "weekdays in the fifth field show AWS": (
+            "0 10 * * MON-FRI *",
+            "AWS",
+            "0 10 * * MON-FRI",
+            ["2026-06-02T10:00"],
+        ),
+        "a question mark means any day": (
+            "* * ? * *",
+            "Kubernetes or AWS",
+            "* * * * *",
+            ["2026-06-01T14:01"],
+        ),
+        "Dkron's macro is spelled out": ("@minutely", "Dkron", "* * * * *", ["2026-06-01T14:01"]),
+        "a quarter begins every third month": (
+            "@quarterly",
+            "systemd",
+            "0 0 1 */3 *",
+            ["2026-07-01T00:00", "2026-10-01T00:00"],
+        ),
+    },
 )
 def test_an_exact_translation_fires_when_the_other_scheduler_does(
     expression: str, dialect: str, schedule: str, next_fires: list[str]
@@ -190,16 +301,16 @@ def test_nearest_weekdays_and_days_before_the_last_become_calendar_events(days: 
         assert fire == calendar.timegm((year, month, day, 9, 30, 0)) * 1_000
 
 
-@pytest.mark.parametrize(
+@table(
     ("expression", "field", "low", "high", "count"),
-    [
-        ("H * * * *", 0, 0, 59, 1),
-        ("H/15 * * * *", 0, 0, 59, 4),
-        ("H(0-29)/10 * * * *", 0, 0, 29, 3),
-        ("0 H(0-7) * * *", 1, 0, 7, 1),
-        ("0 0 H * *", 2, 1, 28, 1),
-        ("0 0 * * H", 4, 0, 6, 1),
-    ],
+    {
+        "a hash is one minute of the hour": ("H * * * *", 0, 0, 59, 1),
+        "a step keeps its frequency": ("H/15 * * * *", 0, 0, 59, 4),
+        "a step stays within its range": ("H(0-29)/10 * * * *", 0, 0, 29, 3),
+        "a range limits the hour": ("0 H(0-7) * * *", 1, 0, 7, 1),
+        "the day exists in every month": ("0 0 H * *", 2, 1, 28, 1),
+        "a hash is one day of the week": ("0 0 * * H", 4, 0, 6, 1),
+    },
 )
 def test_the_hash_of_jenkins_becomes_numbers_within_its_range(
     expression: str, field: int, low: int, high: int, count: int

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.tables import table
 from tests.unit.schedule.office import at, schedule
 from tocsin.domain.calendars.edits import edit_schedule
 from tocsin.domain.instant import format_instant
@@ -63,22 +64,70 @@ def test_a_pinned_run_keeps_its_nominal_time():
     assert moved_time(reopened, at("04-25T19:00")) == at("04-25T19:00")
 
 
-@pytest.mark.parametrize(
+@table(
     ("child", "parent", "fire", "period"),
-    [
-        (("0 8 25 * *",), ("0 7 25 * *", "next"), "04-25T08:00", "04-27T07:00"),
-        (("*-*-25 08:00", "previous"), ("0 7 25 * *",), "04-24T08:00", "04-25T07:00"),
-        (("0 8 25 * *", "next"), ("0 7 25 * *", "previous"), "04-27T08:00", "04-24T07:00"),
-        (("0 6 25 * *",), ("0 7 25 * *", "previous"), "04-25T06:00", "03-25T07:00"),
-        (("0 8 25,26 * *", "previous"), ("0 7 25,26 * *", "next"), "04-24T08:00", "04-27T07:00"),
-        # A weekend's runs merge into Monday's own.
-        (("0 8 * * *",), ("0 7 * * *", "next"), "04-25T08:00", "04-24T07:00"),
-        (("0 6 * * *", "next"), ("0 7 * * *", "next"), "04-27T06:00", "04-24T07:00"),
-        # The parent has no run for that day, or has other days.
-        (("0 8 25 * *", "next"), ("0 7 25 * *", "skip"), "04-27T08:00", "03-25T07:00"),
-        (("0 8 26 * *",), ("0 7 25 * *", "next"), "04-26T08:00", "03-25T07:00"),
-        (("0 8 25 * *", "previous"), ("0 * * * *",), "04-24T08:00", "04-24T08:00"),
-    ],
+    {
+        "a child waits for its postponed parent": (
+            ("0 8 25 * *",),
+            ("0 7 25 * *", "next"),
+            "04-25T08:00",
+            "04-27T07:00",
+        ),
+        "a child moved forward waits for its parent": (
+            ("*-*-25 08:00", "previous"),
+            ("0 7 25 * *",),
+            "04-24T08:00",
+            "04-25T07:00",
+        ),
+        "runs moved apart still pair": (
+            ("0 8 25 * *", "next"),
+            ("0 7 25 * *", "previous"),
+            "04-27T08:00",
+            "04-24T07:00",
+        ),
+        "a child before its parent needs the previous run": (
+            ("0 6 25 * *",),
+            ("0 7 25 * *", "previous"),
+            "04-25T06:00",
+            "03-25T07:00",
+        ),
+        "merged runs pair by their last day": (
+            ("0 8 25,26 * *", "previous"),
+            ("0 7 25,26 * *", "next"),
+            "04-24T08:00",
+            "04-27T07:00",
+        ),
+        "a run merged into Monday's is not awaited": (
+            ("0 8 * * *",),
+            ("0 7 * * *", "next"),
+            "04-25T08:00",
+            "04-24T07:00",
+        ),
+        "Monday's earlier child needs Friday's run": (
+            ("0 6 * * *", "next"),
+            ("0 7 * * *", "next"),
+            "04-27T06:00",
+            "04-24T07:00",
+        ),
+        "a skipped day leaves the previous run": (
+            ("0 8 25 * *", "next"),
+            ("0 7 25 * *", "skip"),
+            "04-27T08:00",
+            "03-25T07:00",
+        ),
+        "other days pair by their real times": (
+            ("0 8 26 * *",),
+            ("0 7 25 * *", "next"),
+            "04-26T08:00",
+            "03-25T07:00",
+        ),
+        "a frequent parent pairs by real time": (
+            ("0 8 25 * *", "previous"),
+            ("0 * * * *",),
+            "04-24T08:00",
+            "04-24T08:00",
+        ),
+    },
 )
 def test_schedules_with_the_same_nominal_days_pair_by_nominal_time(child, parent, fire, period):
     assert paired_time(schedule(*child), schedule(*parent), at(fire)) == at(period)

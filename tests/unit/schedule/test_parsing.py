@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.schedule import At, Cron, Every, Schedule, parse_schedule, schedule_from_json
@@ -218,39 +219,89 @@ class TestRefusals:
         field, code, _ = only_problem({"every": "1h", "timezone": name})
         assert (field, code) == ("timezone", "unknown_timezone")
 
-    @pytest.mark.parametrize(
+    @table(
         ("data", "field", "code", "message"),
-        [
-            ({"cron": 5}, "cron", "invalid", "must be a string"),
-            ({"cron": ["* * * * *"]}, "cron", "invalid", "must be a string"),
-            ({"cron": "0 0 30 2 *"}, "cron", "never_fires", "no date matches"),
-            ({"cron": "@reboot"}, "cron", "invalid", "names an event"),
-            ({"every": "500ms"}, "every", "out_of_range", "500ms is out of range; use 1s to 3653d"),
-            ({"every": 0}, "every", "out_of_range", "0s is out of range; use 1s to 3653d"),
-            ({"every": "3654d"}, "every", "out_of_range", "3654d is out of range; use 1s to 3653d"),
-            ({"every": True}, "every", "invalid", "number of seconds"),
-            ({"every": {}}, "every", "invalid", "number of seconds"),
-            ({"every": "15 moments"}, "every", "invalid", "number of seconds"),
-            ({"every": "1M"}, "every", "invalid", "write 1m for minutes"),
-            ({"every": "1h", "jitter": "1M"}, "jitter", "invalid", "write 1m for minutes"),
-            ({"every": "1h", "anchor": "soon"}, "anchor", "invalid", "RFC 3339"),
-            (
+        {
+            "a number is no cron expression": ({"cron": 5}, "cron", "invalid", "must be a string"),
+            "a list is no cron expression": (
+                {"cron": ["* * * * *"]},
+                "cron",
+                "invalid",
+                "must be a string",
+            ),
+            "February has no 30th": (
+                {"cron": "0 0 30 2 *"},
+                "cron",
+                "never_fires",
+                "no date matches",
+            ),
+            "a reboot is not a time": ({"cron": "@reboot"}, "cron", "invalid", "names an event"),
+            "an interval is at least a second": (
+                {"every": "500ms"},
+                "every",
+                "out_of_range",
+                "500ms is out of range; use 1s to 3653d",
+            ),
+            "an interval cannot be zero": (
+                {"every": 0},
+                "every",
+                "out_of_range",
+                "0s is out of range; use 1s to 3653d",
+            ),
+            "an interval is at most ten years": (
+                {"every": "3654d"},
+                "every",
+                "out_of_range",
+                "3654d is out of range; use 1s to 3653d",
+            ),
+            "a boolean is no duration": ({"every": True}, "every", "invalid", "number of seconds"),
+            "an object is no duration": ({"every": {}}, "every", "invalid", "number of seconds"),
+            "an unknown unit is refused": (
+                {"every": "15 moments"},
+                "every",
+                "invalid",
+                "number of seconds",
+            ),
+            "M could mean months": ({"every": "1M"}, "every", "invalid", "write 1m for minutes"),
+            "jitter refuses a capital M too": (
+                {"every": "1h", "jitter": "1M"},
+                "jitter",
+                "invalid",
+                "write 1m for minutes",
+            ),
+            "an anchor is an instant": (
+                {"every": "1h", "anchor": "soon"},
+                "anchor",
+                "invalid",
+                "RFC 3339",
+            ),
+            "jitter is at most a day": (
                 {"every": "1h", "jitter": "25h"},
                 "jitter",
                 "out_of_range",
                 "1d1h is out of range; use 0s to 1d",
             ),
-            ({"every": "1h", "timezone": 5}, "timezone", "invalid", "must be a string"),
-            ({"at": "2026-12-24T18:00:00"}, "at", "invalid", "no offset"),
-            ({"at": 1798135200}, "at", "invalid", "must be a string"),
-            ({"at": "2026-06-01T11:58:59Z"}, "at", "in_the_past", "is in the past"),
-            (
+            "a time zone is a name": (
+                {"every": "1h", "timezone": 5},
+                "timezone",
+                "invalid",
+                "must be a string",
+            ),
+            "a time needs its zone": ({"at": "2026-12-24T18:00:00"}, "at", "invalid", "no offset"),
+            "a timestamp is refused": ({"at": 1798135200}, "at", "invalid", "must be a string"),
+            "a past time cannot be scheduled": (
+                {"at": "2026-06-01T11:58:59Z"},
+                "at",
+                "in_the_past",
+                "is in the past",
+            ),
+            "cron has no use for an anchor": (
                 {"cron": "* * * * *", "anchor": "2026-06-01T11:58:59Z"},
                 "anchor",
                 "conflict",
                 "applies only to every",
             ),
-            (
+            "the end cannot precede the start": (
                 {
                     "every": "1h",
                     "starts_at": "2027-01-01T00:00:00Z",
@@ -260,13 +311,13 @@ class TestRefusals:
                 "invalid",
                 "is before starts_at, 2027-01-01T00:00:00Z",
             ),
-            (
+            "a one-off time lies after the end": (
                 {"at": "2027-01-01T00:00:00Z", "ends_at": "2026-12-31T00:00:00Z"},
                 "at",
                 "never_fires",
                 "between starts_at and ends_at",
             ),
-            (
+            "no time lies between start and end": (
                 {
                     "cron": "0 0 5 * *",
                     "starts_at": "2027-01-01T00:00:00Z",
@@ -276,13 +327,13 @@ class TestRefusals:
                 "never_fires",
                 "between starts_at and ends_at",
             ),
-            (
+            "the clocks skip every matching time": (
                 {"cron": "*/30 2 * 3 SUNL", "timezone": "Europe/Berlin"},
                 "cron",
                 "never_fires",
                 "within 50 years",
             ),
-        ],
+        },
     )
     def test_an_invalid_field_is_reported_with_its_code_and_message(
         self, data: dict[str, object], field: str, code: str, message: str

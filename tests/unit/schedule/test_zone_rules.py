@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.schedule.zone_rules import (
     ZoneRules,
     find_tzdata_version,
@@ -28,15 +29,15 @@ def edition(place: Path, version: str, zone: str, *, file: str = "tzdata.zi") ->
     return str(place)
 
 
-@pytest.mark.parametrize(
+@table(
     ("system", "installed", "pinned", "wins"),
-    [
-        ("2025b", "2026f", False, "2026f"),
-        ("2026g", "2026f", False, "2026g"),
-        ("2026f", "2026f", False, "2026f"),
-        ("", "2026f", False, "2026f"),
-        ("2025b", "2026f", True, "2025b"),
-    ],
+    {
+        "the package is newer": ("2025b", "2026f", False, "2026f"),
+        "the system is newer": ("2026g", "2026f", False, "2026g"),
+        "a tie goes to the system": ("2026f", "2026f", False, "2026f"),
+        "an unknown edition counts as older": ("", "2026f", False, "2026f"),
+        "a pin overrides a newer edition": ("2025b", "2026f", True, "2025b"),
+    },
 )
 def test_the_newer_edition_wins(
     tmp_path: Path, system: str, installed: str, pinned: bool, wins: str

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.secrets.external_sources import (
     SecretSource,
     allowed_paths,
@@ -43,16 +44,16 @@ def test_an_invalid_rule_is_refused(rule):
         parse_source_rules(rule)
 
 
-@pytest.mark.parametrize(
+@table(
     ("namespace", "kind", "path", "allowed"),
-    [
-        ("shop", "file", "/run/shop/a", True),
-        ("shop", "file", "/shared", True),
-        ("shop", "file", "/run/shop-2/a", False),
-        ("billing", "file", "/shared/a", False),
-        ("billing", "vault", "kv/data/billing/a", True),
-        ("billing", "vault", "/run/billing/a", False),
-    ],
+    {
+        "a rule for all names each namespace's folder": ("shop", "file", "/run/shop/a", True),
+        "a root itself is allowed": ("shop", "file", "/shared", True),
+        "a similar name is another folder": ("shop", "file", "/run/shop-2/a", False),
+        "another namespace's rule does not apply": ("billing", "file", "/shared/a", False),
+        "a Vault path has its own rule": ("billing", "vault", "kv/data/billing/a", True),
+        "a rule for files does not open Vault": ("billing", "vault", "/run/billing/a", False),
+    },
 )
 def test_a_namespace_reads_only_below_its_own_paths(namespace, kind, path, allowed):
     assert (

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.monitors.monitors import outage
+from tests.support.tables import table
 from tocsin.domain.sources.contacts import (
     MAX_INSTANCES,
     confirm,
@@ -67,14 +68,14 @@ def test_a_source_is_silent_after_three_intervals_and_offline_after_twelve(
     assert source.is_silent(NOW + after * SECOND) is (status in {"silent", "offline"})
 
 
-@pytest.mark.parametrize(
+@table(
     ("cursor", "outages", "after", "held"),
-    [
-        (None, [], 180, True),
-        (None, [], 181, False),
-        ("7", [], 999, True),
-        (None, [outage(NOW, NOW + SECOND)], 181, True),
-    ],
+    {
+        "a short silence proves nothing": (None, [], 180, True),
+        "a long silence means that it has stopped": (None, [], 181, False),
+        "a silent watcher says nothing of its scheduler": ("7", [], 999, True),
+        "Tocsin's own outage is no silence": (None, [outage(NOW, NOW + SECOND)], 181, True),
+    },
 )
 def test_a_standby_is_held_until_its_scheduler_has_certainly_stopped(cursor, outages, after, held):
     assert (
@@ -82,14 +83,14 @@ def test_a_standby_is_held_until_its_scheduler_has_certainly_stopped(cursor, out
     ) is held
 
 
-@pytest.mark.parametrize(
+@table(
     ("broker", "key", "minutes", "conflict"),
-    [
-        ("staging", "a", 5, False),
-        ("staging", "a", 6, True),
-        ("live", "b", 6, True),
-        ("", "a", 6, False),
-    ],
+    {
+        "a deploy may overlap briefly": ("staging", "a", 5, False),
+        "a longer overlap is a conflict": ("staging", "a", 6, True),
+        "another key conflicts too": ("live", "b", 6, True),
+        "an unnamed broker may be the same": ("", "a", 6, False),
+    },
 )
 def test_two_brokers_or_keys_conflict_after_twenty_intervals(broker, key, minutes, conflict):
     source = SOURCE

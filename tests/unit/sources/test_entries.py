@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.monitors.monitors import Watching, monitor
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.model import Health, SourceEntry
@@ -29,15 +30,15 @@ def discover(watching, status, minutes_ago):
     return watching.take(update) if update else watching
 
 
-@pytest.mark.parametrize(
+@table(
     ("status", "age", "fields", "trouble", "minutes_down"),
-    [
-        ("failed", 5, {}, "failed", 5),
-        ("started", 71, {}, "overrun", 1),
-        ("waiting", 10, {}, "missed", 10),
-        ("idle", 70, {}, "missed", 10),
-        ("idle", 130, {"misses": 2}, "missed", 70),
-    ],
+    {
+        "a failure counts from its run": ("failed", 5, {}, "failed", 5),
+        "an overrun counts from its limit": ("started", 71, {}, "overrun", 1),
+        "a waiting run is missed after the grace period": ("waiting", 10, {}, "missed", 10),
+        "an idle job has missed its next run": ("idle", 70, {}, "missed", 10),
+        "the misses count from the first": ("idle", 130, {"misses": 2}, "missed", 70),
+    },
 )
 def test_a_broken_entry_alerts_at_discovery_with_its_source_as_the_cause(
     status, age, fields, trouble, minutes_down
@@ -50,15 +51,15 @@ def test_a_broken_entry_alerts_at_discovery_with_its_source_as_the_cause(
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("status", "age", "fields", "due_in"),
-    [
-        ("started", 70, {}, 60),
-        ("waiting", 9, {}, -9),
-        ("idle", 59, {}, 60),
-        ("idle", 60, {}, 0),
-        ("idle", 129, {"misses": 2}, -9),
-    ],
+    {
+        "a run at its time limit is not overdue": ("started", 70, {}, 60),
+        "a waiting run keeps its due time": ("waiting", 9, {}, -9),
+        "a run that is not due changes nothing": ("idle", 59, {}, 60),
+        "a run that is just due is kept": ("idle", 60, {}, 0),
+        "a tolerated miss leaves the next run due": ("idle", 129, {"misses": 2}, -9),
+    },
 )
 def test_an_entry_within_its_limits_only_keeps_an_overdue_run_due(status, age, fields, due_in):
     watching = discover(hourly(**fields), status, age)
@@ -96,17 +97,17 @@ def test_a_users_pause_outlasts_that_of_the_source_until_its_own_end(until, heal
     assert (watching.health, watching.state.wait_until) == (health, resumes_at)
 
 
-@pytest.mark.parametrize(
+@table(
     ("entry", "schedule", "health", "settled"),
-    [
-        (ENTRY, None, Health.PAUSED, True),
-        (DISABLED, None, Health.PAUSED, False),
-        (replace(DISABLED, user_pause=NOW), None, Health.PAUSED, True),
-        (ENTRY, every(HOUR), Health.UP, False),
-        (replace(ENTRY, fields=()), every(HOUR), Health.UP, True),
-        (replace(ENTRY, fields=()), None, Health.UP, False),
-        (None, every(HOUR), Health.UP, True),
-    ],
+    {
+        "a user has paused it": (ENTRY, None, Health.PAUSED, True),
+        "the source's own pause settles nothing": (DISABLED, None, Health.PAUSED, False),
+        "a user's pause is kept": (replace(DISABLED, user_pause=NOW), None, Health.PAUSED, True),
+        "the source's old schedule settles nothing": (ENTRY, every(HOUR), Health.UP, False),
+        "a user has given it a schedule": (replace(ENTRY, fields=()), every(HOUR), Health.UP, True),
+        "no schedule leaves it unsettled": (replace(ENTRY, fields=()), None, Health.UP, False),
+        "a monitor without an entry has its own schedule": (None, every(HOUR), Health.UP, True),
+    },
 )
 def test_only_a_users_pause_or_schedule_settles_an_untranslatable_entry(
     entry, schedule, health, settled

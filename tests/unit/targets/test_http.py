@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import URL, attempt
+from tests.support.tables import table
 from tocsin.domain.calls.aws_operations import STILL_RUNNING
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.executions.retry_policy import RetryPolicy
@@ -21,20 +22,27 @@ ECS = HttpTarget(
 DEFAULT = RetryPolicy().on
 
 
-@pytest.mark.parametrize(
+@table(
     ("target", "error", "status", "code", "on", "retried"),
-    [
-        (LAMBDA, "timeout", None, STILL_RUNNING, DEFAULT, False),
-        (LAMBDA, "timeout", None, STILL_RUNNING, ("timeout",), True),
-        (LAMBDA, "exception", 200, None, DEFAULT, True),
-        (ECS, "exception", 200, "RESOURCE:MEMORY", DEFAULT, True),
-        (ECS, "exception", 200, "RESOURCE:MEMORY", ("timeout",), False),
-        (ECS, "exception", 200, None, DEFAULT, False),
-        (ECS, "connection", None, None, DEFAULT, True),
-        (ECS, "http_status", 400, "ThrottlingException", DEFAULT, True),
-        (ECS, "http_status", 400, "ThrottlingException", ("timeout",), False),
-        (HttpTarget(url=URL), "exception", 202, None, DEFAULT, False),
-    ],
+    {
+        "the function may still run": (LAMBDA, "timeout", None, STILL_RUNNING, DEFAULT, False),
+        "an explicit policy wins": (LAMBDA, "timeout", None, STILL_RUNNING, ("timeout",), True),
+        "a function's exception counts as a 500": (LAMBDA, "exception", 200, None, DEFAULT, True),
+        "no capacity counts as a 503": (ECS, "exception", 200, "RESOURCE:MEMORY", DEFAULT, True),
+        "the policy excludes 503": (ECS, "exception", 200, "RESOURCE:MEMORY", ("timeout",), False),
+        "a lasting failure is not retried": (ECS, "exception", 200, None, DEFAULT, False),
+        "a connection error is retried as usual": (ECS, "connection", None, None, DEFAULT, True),
+        "throttling is temporary": (ECS, "http_status", 400, "ThrottlingException", DEFAULT, True),
+        "the policy excludes throttling": (
+            ECS,
+            "http_status",
+            400,
+            "ThrottlingException",
+            ("timeout",),
+            False,
+        ),
+        "only a 200 counts as a 500": (HttpTarget(url=URL), "exception", 202, None, DEFAULT, False),
+    },
 )
 def test_an_operations_own_rules_follow_the_jobs_retry_policy(
     target, error, status, code, on, retried

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.alerts.detection.safety_net import MAX_HINT
 from tocsin.standalone.watch import cron_results
 from tocsin.standalone.watch.cron_runs import CronRuns
@@ -186,19 +187,39 @@ def test_the_cure_fits_the_line(line, advice, cured):
     assert replay(cured, [START, END])[-1].status == "succeeded"
 
 
-@pytest.mark.parametrize(
+@table(
     ("command", "shell", "status", "expected"),
-    [
-        ("mountpoint -q /mnt && work", "/bin/dash", 32, "guarded"),
-        ("mountpoint -q /mnt || exit; work", "/bin/dash", 32, "guarded"),
-        ("systemctl is-active --quiet web && work", "/bin/dash", 3, "guarded"),
-        ("sh -c 'systemctl -q is-active web && work'", "/bin/dash", 4, "guarded"),
-        ("command -v x >/dev/null && x", "/bin/dash", 127, "guarded"),
-        ("command -v x >/dev/null && x", "/bin/bash", 127, "failed"),
-        ("mountpoint -q /mnt && work", "/bin/dash", 3, "failed"),
-        ("! mountpoint -q /mnt && mount /mnt", "/bin/dash", 32, "failed"),
-        ("[ -f x ] && work && systemctl is-active web", "/bin/dash", 3, "failed"),
-    ],
+    {
+        "mountpoint has its own status": ("mountpoint -q /mnt && work", "/bin/dash", 32, "guarded"),
+        "a guard may use exit": ("mountpoint -q /mnt || exit; work", "/bin/dash", 32, "guarded"),
+        "an inactive unit is nothing to do": (
+            "systemctl is-active --quiet web && work",
+            "/bin/dash",
+            3,
+            "guarded",
+        ),
+        "a guard is found in a nested shell": (
+            "sh -c 'systemctl -q is-active web && work'",
+            "/bin/dash",
+            4,
+            "guarded",
+        ),
+        "dash has its own status": ("command -v x >/dev/null && x", "/bin/dash", 127, "guarded"),
+        "in bash it is a failure": ("command -v x >/dev/null && x", "/bin/bash", 127, "failed"),
+        "another guard's status fails": ("mountpoint -q /mnt && work", "/bin/dash", 3, "failed"),
+        "a negation gives only 1": (
+            "! mountpoint -q /mnt && mount /mnt",
+            "/bin/dash",
+            32,
+            "failed",
+        ),
+        "a check after the work is no guard": (
+            "[ -f x ] && work && systemctl is-active web",
+            "/bin/dash",
+            3,
+            "failed",
+        ),
+    },
 )
 def test_a_guards_own_status_counts_as_status_1(command, shell, status, expected):
     events = [START, f"pid=8 status={status}"]

@@ -7,6 +7,7 @@ import pytest
 from tests.support.access.access import build_key
 from tests.support.build import NOW
 from tests.support.store.stores import InMemory
+from tests.support.tables import table
 from tocsin.domain.access.keys import Rate
 from tocsin.domain.access.permissions import UNLIMITED, Grant, Role
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput
@@ -49,20 +50,20 @@ async def test_a_field_is_valid_up_to_its_bound(keys, field, valid, invalid):
         await keys.create(KEY | {field: invalid})
 
 
-@pytest.mark.parametrize(
+@table(
     ("grant", "own", "wanted", "allowed"),
-    [
-        (UNLIMITED, None, "off", True),
-        (UNLIMITED, "5/minute", "6/minute", False),
-        (LOCAL_ADMIN, None, "60/minute", True),
-        (LOCAL_ADMIN, None, "1/second", True),
-        (LOCAL_ADMIN, None, "2/second", False),
-        (LOCAL_ADMIN, None, "61/hour", False),
-        (LOCAL_ADMIN, None, "off", False),
-        (LOCAL_ADMIN, "off", "999/second", True),
-        (LOCAL_ADMIN, "120/hour", "2/minute", True),
-        (LOCAL_ADMIN, "120/hour", "3/minute", False),
-    ],
+    {
+        "a full admin may grant any rate": (UNLIMITED, None, "off", True),
+        "an admin's own limit is the cap": (UNLIMITED, "5/minute", "6/minute", False),
+        "the server's rate may be granted": (LOCAL_ADMIN, None, "60/minute", True),
+        "the same rate in another unit is allowed": (LOCAL_ADMIN, None, "1/second", True),
+        "a faster rate is refused": (LOCAL_ADMIN, None, "2/second", False),
+        "a larger burst is refused": (LOCAL_ADMIN, None, "61/hour", False),
+        "a limited key cannot lift the limit": (LOCAL_ADMIN, None, "off", False),
+        "a key without a limit may grant any": (LOCAL_ADMIN, "off", "999/second", True),
+        "the creator's own rate may be granted": (LOCAL_ADMIN, "120/hour", "2/minute", True),
+        "the creator's rate replaces the server's": (LOCAL_ADMIN, "120/hour", "3/minute", False),
+    },
 )
 async def test_a_rate_is_capped_by_the_creators_or_else_the_servers(
     keys, grant, own, wanted, allowed

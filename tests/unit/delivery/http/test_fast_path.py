@@ -6,6 +6,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.tables import table
 from tests.unit.delivery.http.client_network import Leaving, Rules, dying, dying_by_reset
 from tests.unit.delivery.http.connect_proxy import ConnectProxy, through
 from tests.unit.delivery.http.hostile_server import (
@@ -103,18 +104,38 @@ async def test_a_call_has_exclusive_use_of_its_connection() -> None:
         assert server.connections == 1
 
 
-@pytest.mark.parametrize(
+@table(
     ("answer", "kind", "words", "status"),
-    [
-        (b"", "connection", "before it responded", None),
-        (b"HTTP/1.1 2", "connection", "header section", None),
-        (HEAD + b"Content-Length: 10\r\n\r\nabc", "connection", "after 3 of 10 bytes", 200),
-        (HEAD + b"Transfer-Encoding: chunked\r\n\r\n5\r\nabc", "connection", "3 bytes", 200),
-        (b"garbage\r\n\r\n", "protocol", "not valid HTTP/1.1", None),
-        (b"HTTP/1.1 101 Go\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n", "protocol", "", None),
-        (HEAD + b"A: " + b"b" * 70_000, "protocol", "65536 bytes", None),
-        (HEAD + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nab", "protocol", "", None),
-    ],
+    {
+        "the server closes without a response": (b"", "connection", "before it responded", None),
+        "the head is cut off": (b"HTTP/1.1 2", "connection", "header section", None),
+        "the body is shorter than its length": (
+            HEAD + b"Content-Length: 10\r\n\r\nabc",
+            "connection",
+            "after 3 of 10 bytes",
+            200,
+        ),
+        "a chunk is cut off": (
+            HEAD + b"Transfer-Encoding: chunked\r\n\r\n5\r\nabc",
+            "connection",
+            "3 bytes",
+            200,
+        ),
+        "the response is not HTTP": (b"garbage\r\n\r\n", "protocol", "not valid HTTP/1.1", None),
+        "no upgrade was requested": (
+            b"HTTP/1.1 101 Go\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n",
+            "protocol",
+            "",
+            None,
+        ),
+        "the head is too long": (HEAD + b"A: " + b"b" * 70_000, "protocol", "65536 bytes", None),
+        "two lengths contradict each other": (
+            HEAD + b"Content-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+            "protocol",
+            "",
+            None,
+        ),
+    },
 )
 @on_both_loops
 async def test_an_invalid_response_fails_the_call(

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
+from tests.support.tables import table
 from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.http.failure import CallFailed
 from tocsin.delivery.http.headers import parse_headers
@@ -24,22 +25,72 @@ from tocsin.delivery.http.url import parse_url
 from tocsin.delivery.http.wire import RESERVED, RequestWriter, encode_final_headers
 
 
-@pytest.mark.parametrize(
+@table(
     ("text", "origin", "authority", "target"),
-    [
-        ("http://example.com", "http://example.com:80", "example.com", "/"),
-        ("HTTP://Example.COM/a?b=c#frag", "http://example.com:80", "example.com", "/a?b=c"),
-        ("https://example.com:443/", "https://example.com:443", "example.com", "/"),
-        ("https://example.com:/x", "https://example.com:443", "example.com", "/x"),
-        ("http://example.com:8080?q", "http://example.com:8080", "example.com:8080", "/?q"),
-        ("http://[::1]:8080/x", "http://[::1]:8080", "[::1]:8080", "/x"),
-        ("http://[2001:DB8:0:0::1]/", "http://[2001:db8::1]:80", "[2001:db8::1]", "/"),
-        ("http://127.0.0.1/%20a", "http://127.0.0.1:80", "127.0.0.1", "/%20a"),
-        ("http://h/ü?q=ß &x={1}", "http://h:80", "h", "/%C3%BC?q=%C3%9F%20&x=%7B1%7D"),
-        ("http://bücher.example/", "http://xn--bcher-kva.example:80", "xn--bcher-kva.example", "/"),
-        ("http://my_service.local./", "http://my_service.local.:80", "my_service.local.", "/"),
-        ("http://2130706433/", "http://2130706433:80", "2130706433", "/"),
-    ],
+    {
+        "port and path have defaults": (
+            "http://example.com",
+            "http://example.com:80",
+            "example.com",
+            "/",
+        ),
+        "case and fragment are dropped": (
+            "HTTP://Example.COM/a?b=c#frag",
+            "http://example.com:80",
+            "example.com",
+            "/a?b=c",
+        ),
+        "the Host header omits a default port": (
+            "https://example.com:443/",
+            "https://example.com:443",
+            "example.com",
+            "/",
+        ),
+        "an empty port is the default": (
+            "https://example.com:/x",
+            "https://example.com:443",
+            "example.com",
+            "/x",
+        ),
+        "a query without a path gets a slash": (
+            "http://example.com:8080?q",
+            "http://example.com:8080",
+            "example.com:8080",
+            "/?q",
+        ),
+        "IPv6 keeps its brackets": ("http://[::1]:8080/x", "http://[::1]:8080", "[::1]:8080", "/x"),
+        "an IPv6 address is normalized": (
+            "http://[2001:DB8:0:0::1]/",
+            "http://[2001:db8::1]:80",
+            "[2001:db8::1]",
+            "/",
+        ),
+        "an escape is not escaped again": (
+            "http://127.0.0.1/%20a",
+            "http://127.0.0.1:80",
+            "127.0.0.1",
+            "/%20a",
+        ),
+        "unsafe characters are escaped": (
+            "http://h/ü?q=ß &x={1}",
+            "http://h:80",
+            "h",
+            "/%C3%BC?q=%C3%9F%20&x=%7B1%7D",
+        ),
+        "an international name is encoded": (
+            "http://bücher.example/",
+            "http://xn--bcher-kva.example:80",
+            "xn--bcher-kva.example",
+            "/",
+        ),
+        "an underscore and a final dot are kept": (
+            "http://my_service.local./",
+            "http://my_service.local.:80",
+            "my_service.local.",
+            "/",
+        ),
+        "a numeric host is kept": ("http://2130706433/", "http://2130706433:80", "2130706433", "/"),
+    },
 )
 def test_a_url_is_split_into_what_a_call_needs(
     text: str, origin: str, authority: str, target: str
@@ -240,22 +291,40 @@ def reading(*, to_head: bool = False, max_body: int = 100, excerpt: int = 4) -> 
     return reader
 
 
-@pytest.mark.parametrize(
+@table(
     ("answer", "status", "body", "size", "keep_alive"),
-    [
-        (HEAD + b"Content-Length: 2\r\n\r\nok", 200, b"ok", 2, True),
-        (HEAD + b"Content-Length: 6\r\n\r\nabcdef", 200, b"abcd", 6, True),
-        (HEAD + b"Content-Length: 0\r\n\r\n", 200, b"", 0, True),
-        (HEAD + b"Connection: close\r\nContent-Length: 2\r\n\r\nok", 200, b"ok", 2, False),
-        (b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nok", 200, b"ok", 2, False),
-        (
+    {
+        "the length ends the body": (HEAD + b"Content-Length: 2\r\n\r\nok", 200, b"ok", 2, True),
+        "a long body is cut but counted": (
+            HEAD + b"Content-Length: 6\r\n\r\nabcdef",
+            200,
+            b"abcd",
+            6,
+            True,
+        ),
+        "an empty body needs no wait": (HEAD + b"Content-Length: 0\r\n\r\n", 200, b"", 0, True),
+        "the server may ask to close": (
+            HEAD + b"Connection: close\r\nContent-Length: 2\r\n\r\nok",
+            200,
+            b"ok",
+            2,
+            False,
+        ),
+        "HTTP/1.0 closes by default": (
+            b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nok",
+            200,
+            b"ok",
+            2,
+            False,
+        ),
+        "HTTP/1.0 may ask to stay open": (
             b"HTTP/1.0 200 OK\r\nConnection: keep-alive\r\nContent-Length: 2\r\n\r\nok",
             200,
             b"ok",
             2,
             True,
         ),
-        (
+        "chunk extensions and trailers are ignored": (
             HEAD
             + b"Transfer-Encoding: chunked\r\n\r\n2;x=y\r\nab\r\n3\r\ncde\r\n0\r\nT: v\r\n\r\n",
             200,
@@ -263,16 +332,22 @@ def reading(*, to_head: bool = False, max_body: int = 100, excerpt: int = 4) -> 
             5,
             True,
         ),
-        (b"HTTP/1.1 204 No Content\r\n\r\n", 204, b"", 0, True),
-        (b"HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\n", 304, b"", 0, True),
-        (
+        "no content needs no length": (b"HTTP/1.1 204 No Content\r\n\r\n", 204, b"", 0, True),
+        "not modified has no body despite its length": (
+            b"HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\n",
+            304,
+            b"",
+            0,
+            True,
+        ),
+        "an interim response is skipped": (
             b"HTTP/1.1 100 Continue\r\n\r\n" + HEAD + b"Content-Length: 2\r\n\r\nok",
             200,
             b"ok",
             2,
             True,
         ),
-        (
+        "early hints leave no headers behind": (
             b"HTTP/1.1 103 Early Hints\r\nLink: x\r\nX: y\r\n\r\n" * 3
             + b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n",
             404,
@@ -280,8 +355,8 @@ def reading(*, to_head: bool = False, max_body: int = 100, excerpt: int = 4) -> 
             0,
             True,
         ),
-        (b"HTTP/1.1 799\r\nContent-Length: 0\r\n\r\n", 799, b"", 0, True),
-    ],
+        "any status is accepted": (b"HTTP/1.1 799\r\nContent-Length: 0\r\n\r\n", 799, b"", 0, True),
+    },
 )
 @pytest.mark.parametrize("step", [1, 7, 10_000])
 def test_a_response_parses_the_same_however_it_is_split(
@@ -548,22 +623,22 @@ def step(method: str = "POST", url: str = "http://a.example/x/y") -> RequestHop:
     return RequestHop(method, parse_url(url), url, headers, b"body")
 
 
-@pytest.mark.parametrize(
+@table(
     ("status", "method", "then", "body"),
-    [
-        (301, "POST", "GET", b""),
-        (302, "POST", "GET", b""),
-        (303, "POST", "GET", b""),
-        (307, "POST", "POST", b"body"),
-        (308, "POST", "POST", b"body"),
-        (301, "PUT", "PUT", b"body"),
-        (302, "DELETE", "DELETE", b"body"),
-        (303, "PUT", "GET", b""),
-        (303, "DELETE", "GET", b""),
-        (303, "HEAD", "HEAD", b"body"),
-        (301, "GET", "GET", b"body"),
-        (308, "PATCH", "PATCH", b"body"),
-    ],
+    {
+        "a permanent move turns a POST into a GET": (301, "POST", "GET", b""),
+        "found turns a POST into a GET": (302, "POST", "GET", b""),
+        "see other turns a POST into a GET": (303, "POST", "GET", b""),
+        "a temporary redirect repeats a POST": (307, "POST", "POST", b"body"),
+        "a permanent redirect repeats a POST": (308, "POST", "POST", b"body"),
+        "a permanent move keeps a PUT": (301, "PUT", "PUT", b"body"),
+        "found keeps a DELETE": (302, "DELETE", "DELETE", b"body"),
+        "see other turns a PUT into a GET": (303, "PUT", "GET", b""),
+        "see other turns a DELETE into a GET": (303, "DELETE", "GET", b""),
+        "see other keeps a HEAD": (303, "HEAD", "HEAD", b"body"),
+        "an unchanged method keeps its body": (301, "GET", "GET", b"body"),
+        "a permanent redirect repeats any method": (308, "PATCH", "PATCH", b"body"),
+    },
 )
 def test_the_redirect_status_decides_the_method_and_body(
     status: int, method: str, then: str, body: bytes

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.support.stories.manual_clock import until
+from tests.support.tables import table
 from tests.unit.delivery.http.hostile_server import (
     OK,
     Peer,
@@ -175,26 +176,61 @@ async def test_beyond_the_body_limit_only_the_status_counts(
         assert client.idle_connections == 0
 
 
-@pytest.mark.parametrize(
+@table(
     ("answer", "kind", "words", "status"),
-    [
-        (b"", "connection", "before it responded", None),
-        (b"HTTP/1.1 2", "connection", "header section", None),
-        (HEAD + b"Content-Length: 10\r\n\r\nabc", "connection", "after 3 of 10 bytes", 200),
-        (HEAD + b"Transfer-Encoding: chunked\r\n\r\n5\r\nabc", "connection", "after 3 bytes", 200),
-        (b"HTTP/1.1 100 Continue\r\n\r\n", "connection", "header section", None),
-        (b"\x16\x03garbage\r\n\r\n", "protocol", "not valid HTTP/1.1", None),
-        (b"\x15\x03\x03\x00\x02\x02\x28", "protocol", "https://", None),
-        (b"SSH-2.0-OpenSSH_9.0\r\n", "protocol", "not valid HTTP/1.1", None),
-        (
+    {
+        "the server closes without a response": (b"", "connection", "before it responded", None),
+        "the head is cut off": (b"HTTP/1.1 2", "connection", "header section", None),
+        "the body is shorter than its length": (
+            HEAD + b"Content-Length: 10\r\n\r\nabc",
+            "connection",
+            "after 3 of 10 bytes",
+            200,
+        ),
+        "a chunk is cut off": (
+            HEAD + b"Transfer-Encoding: chunked\r\n\r\n5\r\nabc",
+            "connection",
+            "after 3 bytes",
+            200,
+        ),
+        "an interim response is not the last": (
+            b"HTTP/1.1 100 Continue\r\n\r\n",
+            "connection",
+            "header section",
+            None,
+        ),
+        "binary data is not HTTP": (
+            b"\x16\x03garbage\r\n\r\n",
+            "protocol",
+            "not valid HTTP/1.1",
+            None,
+        ),
+        "TLS suggests https": (b"\x15\x03\x03\x00\x02\x02\x28", "protocol", "https://", None),
+        "another protocol's greeting is not HTTP": (
+            b"SSH-2.0-OpenSSH_9.0\r\n",
+            "protocol",
+            "not valid HTTP/1.1",
+            None,
+        ),
+        "no upgrade was requested": (
             b"HTTP/1.1 101 Go\r\nUpgrade: x\r\nConnection: upgrade\r\n\r\n",
             "protocol",
             "another",
             None,
         ),
-        (HEAD + b"A: " + b"b" * 70_000 + b"\r\n\r\n", "protocol", "65536 bytes", None),
-        (HEAD + b"Transfer-Encoding: chunked\r\n\r\nxyz\r\n", "protocol", "not valid", 200),
-    ],
+        "a huge head hits the limit": (
+            HEAD + b"A: " + b"b" * 70_000 + b"\r\n\r\n",
+            "protocol",
+            "65536 bytes",
+            None,
+        ),
+        "a chunk's size is no number": (
+            HEAD + b"Transfer-Encoding: chunked\r\n\r\nxyz\r\n",
+            "protocol",
+            "not valid",
+            200,
+        ),
+    },
 )
 @on_both_loops
 async def test_an_invalid_response_fails_the_call(

@@ -9,6 +9,7 @@ from tests.support.build import HOUR, MINUTE, cron, job, node
 from tests.support.engine.engine_lab import play
 from tests.support.store.drive import add
 from tests.support.store.stores import InMemory
+from tests.support.tables import table
 from tocsin.domain.claims.misfire_and_overlap import Timer, first_timer
 from tocsin.domain.claims.zone_changes import TimerReplanner, activate_zone_rules
 from tocsin.domain.instant import Millis, parse_instant
@@ -61,18 +62,15 @@ def fire_at(store: InMemory, of: Job) -> Millis:
     return store.table("timers")[of.id].fire_at
 
 
-@pytest.mark.parametrize(
+@table(
     ("before", "after", "now", "expected"),
-    [
-        # The time of the day has not come by either.
-        (AHEAD, LEVEL, "07:00:00", at("09:00:00")),
-        (LEVEL, AHEAD, "07:00:00", at("08:00:00")),
-        # By the old rules it was called an hour ago: not twice on one day.
-        (AHEAD, LEVEL, "08:30:00", at("09:00:00") + 24 * HOUR),
-        # By the new rules it should have been called half an hour ago: it still is.
-        (LEVEL, AHEAD, "08:30:00", at("08:00:00")),
-        (LEVEL, AHEAD, "09:30:00", at("08:00:00") + 24 * HOUR),
-    ],
+    {
+        "a coming run moves later": (AHEAD, LEVEL, "07:00:00", at("09:00:00")),
+        "a coming run moves earlier": (LEVEL, AHEAD, "07:00:00", at("08:00:00")),
+        "a past run is not repeated": (AHEAD, LEVEL, "08:30:00", at("09:00:00") + 24 * HOUR),
+        "a run that moves into the past still starts": (LEVEL, AHEAD, "08:30:00", at("08:00:00")),
+        "past by both rules, it waits": (LEVEL, AHEAD, "09:30:00", at("08:00:00") + 24 * HOUR),
+    },
 )
 def test_a_time_of_the_day_is_fired_once_a_day(
     before: ZoneRules, after: ZoneRules, now: str, expected: Millis

@@ -8,6 +8,7 @@ import pytest
 from tests.api.harness import JOB
 from tests.support import build
 from tests.support.build import NOW
+from tests.support.tables import table
 from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.jobs.batches import BulkJobParser
@@ -50,60 +51,105 @@ def nested(depth):
     return json.loads('{"a":' * depth + "1" + "}" * depth)
 
 
-@pytest.mark.parametrize(
+@table(
     ("field", "define", "valid", "invalid"),
-    [
-        ("description", lambda text: {"description": text}, "a", ["a"]),
-        (
+    {
+        "a description is text": ("description", lambda text: {"description": text}, "a", ["a"]),
+        "successes are kept no longer than other runs": (
             "success_retention",
             lambda time: {"retention": "2d", "success_retention": time},
             "48h",
             "49h",
         ),
-        ("metadata", lambda depth: {"metadata": nested(depth)}, 16, 17),
-        ("metadata", lambda size: {"metadata": {"a": "x" * (size - 8)}}, 16_384, 16_385),
-        ("links.0.url", link, "https://a.test", "https:///a"),
-        ("links.0.url", link, "https://a.test/b", "https://a.test/\nb"),
-        ("after.0.job", lambda name: {"after": [{"job": name, "monitor": None}]}, "a", 1),
-        ("target.body", lambda depth: call(body=nested(depth)), 64, 65),
-        ("target.body", lambda size: call(body="x" * (size - 2)), 262_144, 262_145),
-        (
+        "metadata cannot be deep": ("metadata", lambda depth: {"metadata": nested(depth)}, 16, 17),
+        "metadata has a greatest size": (
+            "metadata",
+            lambda size: {"metadata": {"a": "x" * (size - 8)}},
+            16_384,
+            16_385,
+        ),
+        "a link needs a host": ("links.0.url", link, "https://a.test", "https:///a"),
+        "a link has no line break": ("links.0.url", link, "https://a.test/b", "https://a.test/\nb"),
+        "a parent's name is text": (
+            "after.0.job",
+            lambda name: {"after": [{"job": name, "monitor": None}]},
+            "a",
+            1,
+        ),
+        "a body's depth is capped": ("target.body", lambda depth: call(body=nested(depth)), 64, 65),
+        "a body has a greatest size": (
+            "target.body",
+            lambda size: call(body="x" * (size - 2)),
+            262_144,
+            262_145,
+        ),
+        "a binary body is measured when decoded": (
             "target.body_base64",
             lambda size: call(body_base64=b64encode(bytes(size)).decode()),
             262_144,
             262_145,
         ),
-        ("target.method", lambda method: call(method=method), "HEAD", "CONNECT"),
-        (
+        "a call cannot open a tunnel": (
+            "target.method",
+            lambda method: call(method=method),
+            "HEAD",
+            "CONNECT",
+        ),
+        "a header must not compete with the authentication": (
             "target.auth",
             lambda name: call(auth=BEARER, headers={"A": "b", name: "c"}),
             "B",
             "Authorization",
         ),
-        (
+        "a token has no line break": (
             "target.auth.token",
             lambda end: call(auth=BEARER | {"token": "{{ secret.A }}" + end}),
             "",
             "\n",
         ),
-        ("target.url", lambda port: call(url=f"http://[2001:db8::1]{port}/"), ":80", "80"),
-        (
+        "a port needs its colon": (
+            "target.url",
+            lambda port: call(url=f"http://[2001:db8::1]{port}/"),
+            ":80",
+            "80",
+        ),
+        "a port has only ASCII digits": (
             "target.url",
             lambda port: call(url=f"http://a.test:{port}/"),
             "8",
             "\N{FULLWIDTH DIGIT EIGHT}",
         ),
-        ("target.url", lambda first: call(url=f"http://{first}{'a.' * 127}/"), "", "a"),
-        ("target.method", lambda path: function(method="GET", path=path), "/a", None),
-        ("target.arguments", lambda path: function(arguments={"a": 1}, path=path), None, "/a"),
-        ("target.user", lambda user: {"target": SHELL | {"user": user}}, "backup", "-u root"),
-        (
+        "a host name has a greatest length": (
+            "target.url",
+            lambda first: call(url=f"http://{first}{'a.' * 127}/"),
+            "",
+            "a",
+        ),
+        "a method needs a route": (
+            "target.method",
+            lambda path: function(method="GET", path=path),
+            "/a",
+            None,
+        ),
+        "a route takes no arguments": (
+            "target.arguments",
+            lambda path: function(arguments={"a": 1}, path=path),
+            None,
+            "/a",
+        ),
+        "a user cannot be an option": (
+            "target.user",
+            lambda user: {"target": SHELL | {"user": user}},
+            "backup",
+            "-u root",
+        ),
+        "a routing key has a greatest length": (
             "target.routing_key",
             lambda size: {"target": BROKER | {"routing_key": "k" * size}},
             255,
             256,
         ),
-    ],
+    },
 )
 def test_a_field_has_the_same_limit_alone_and_in_a_batch(field, define, valid, invalid):
     assert read_alone(define(valid)) == read_in_batch(define(valid))

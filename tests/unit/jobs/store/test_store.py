@@ -21,6 +21,7 @@ from tests.support.store.drive import (
     trigger,
     view,
 )
+from tests.support.tables import table
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.common.ids import CHUNK
@@ -55,15 +56,15 @@ async def test_pauses_that_have_ended_are_listed_earliest_first(store):
     assert await store.list_ended_pauses(now=NOW, limit=1) == expected[:1]
 
 
-@pytest.mark.parametrize(
+@table(
     ("status", "fire_time", "updated_at", "expires"),
-    [
-        (JobStatus.COMPLETED, NOW - 1, NOW - 1, True),
-        (JobStatus.COMPLETED, NOW, NOW - 1, False),
-        (JobStatus.COMPLETED, NOW - 1, NOW, False),
-        (JobStatus.CANCELLED, NOW + DAY, NOW - 1, True),
-        (JobStatus.PAUSED, NOW - 1, NOW - 1, False),
-    ],
+    {
+        "an old completed job expires": (JobStatus.COMPLETED, NOW - 1, NOW - 1, True),
+        "a recent run keeps it": (JobStatus.COMPLETED, NOW, NOW - 1, False),
+        "a recent change keeps it": (JobStatus.COMPLETED, NOW - 1, NOW, False),
+        "a cancelled job's time does not matter": (JobStatus.CANCELLED, NOW + DAY, NOW - 1, True),
+        "a paused job is not finished": (JobStatus.PAUSED, NOW - 1, NOW - 1, False),
+    },
 )
 async def test_a_finished_one_off_job_expires_after_its_last_change_and_fire(
     store, status, fire_time, updated_at, expires

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.components.problem import NODE_LOST
 from tocsin.domain.instant import MINUTE
 from tocsin.services.stats.problems import check_members
@@ -21,16 +22,16 @@ def overview(roles, *, voters=None, away=0):
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("role", "minutes", "voters", "is_open", "expected"),
-    [
-        ("silent", 2, 3, False, ["n2"]),
-        ("stopped", 14, 3, False, []),
-        ("stopped", 15, 3, False, ["n2"]),
-        pytest.param("stopped", 2, 3, True, ["n2"], id="a new leader does not end it"),
-        pytest.param("stopped", 60, 0, False, [], id="external etcd"),
-        ("follower", 60, 3, True, []),
-    ],
+    {
+        "a silent member is reported soon": ("silent", 2, 3, False, ["n2"]),
+        "a stopped member has time to restart": ("stopped", 14, 3, False, []),
+        "after fifteen minutes it is reported": ("stopped", 15, 3, False, ["n2"]),
+        "a new leader does not end it": ("stopped", 2, 3, True, ["n2"]),
+        "with external etcd it has no vote": ("stopped", 60, 0, False, []),
+        "a member that is back ends it": ("follower", 60, 3, True, []),
+    },
 )
 async def test_an_absent_member_is_reported(role, minutes, voters, is_open, expected):
     # The problem opens once it has been seen for its kind's delay.
