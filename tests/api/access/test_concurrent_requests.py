@@ -6,6 +6,7 @@ from tests.api.access.accounts import EMAIL, PEOPLE, is_signed_in
 from tests.api.harness import JOBS, KEYS
 from tests.api.resources.plans import API
 from tests.support.build import HOUR
+from tests.support.tables import table
 
 
 @pytest.fixture
@@ -57,12 +58,22 @@ async def test_only_one_request_sees_the_signing_key(api, overtake):
     await api.ask("POST", f"{API}/signing:reveal", status=409)
 
 
-@pytest.mark.parametrize(
+@table(
     ("write", "path", "first", "second"),
-    [
-        ("put_secret", "secrets/a", {"value": "first"}, {"value": "second"}),
-        ("put_document", "pools/a", {"concurrency": 1}, {"concurrency": 2}),
-    ],
+    {
+        "a secret keeps both writes": (
+            "put_secret",
+            "secrets/a",
+            {"value": "first"},
+            {"value": "second"},
+        ),
+        "a document keeps both writes": (
+            "put_document",
+            "pools/a",
+            {"concurrency": 1},
+            {"concurrency": 2},
+        ),
+    },
 )
 async def test_the_later_of_two_creations_becomes_an_edit(
     api, overtake, write, path, first, second

@@ -10,6 +10,7 @@ from tests.api.runners.schedules import NIGHTLY, errors
 from tests.api.sources.inventories import send
 from tests.store.rows import sql
 from tests.support.store.staged_batches import stage_each_job
+from tests.support.tables import table
 from tocsin.domain.errors import StoreFull
 from tocsin.services.jobs.definitions import JobDefaults
 
@@ -360,14 +361,14 @@ async def test_a_report_starts_the_jobs_that_were_linked_to_its_monitor(chains):
     assert await chains.audited("job.trigger") == via
 
 
-@pytest.mark.slow(except_for=["sqlite-unscheduled-POST-jobs/parent/trigger-None"])
-@pytest.mark.parametrize(
+@pytest.mark.slow(except_for=["sqlite-a trigger starts the children"])
+@table(
     ("parent", "method", "path", "body"),
-    [
-        ("job", "PATCH", "jobs/parent", OFTEN),
-        ("monitor", "PATCH", "monitors/parent", HOURLY),
-        ("unscheduled", "POST", "jobs/parent/trigger", None),
-    ],
+    {
+        "a job's edit affects its children": ("job", "PATCH", "jobs/parent", OFTEN),
+        "a monitor's edit affects its children": ("monitor", "PATCH", "monitors/parent", HOURLY),
+        "a trigger starts the children": ("unscheduled", "POST", "jobs/parent/trigger", None),
+    },
 )
 async def test_the_followers_in_an_unfinished_batch_are_reviewed(
     chains, monkeypatch, parent, method, path, body

@@ -2,10 +2,9 @@
 
 from typing import Any
 
-import pytest
-
 from tests.api.harness import Api
 from tests.support.build import DAY, HOUR, MINUTE, NOW
+from tests.support.tables import table
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import format_instant
 from tocsin.engine.maintenance.retention import MonitorRetention
@@ -35,15 +34,20 @@ async def test_a_channel_shows_its_last_delivery(api: Api) -> None:
     assert problems == [("error", "read_only")]
 
 
-@pytest.mark.parametrize(
+@table(
     ("given", "active", "until", "next_at"),
-    [
-        ({}, True, None, None),
-        ({"ends_at": NOW + HOUR}, True, NOW + HOUR, None),
-        ({"ends_at": NOW - HOUR}, False, None, None),
-        ({"starts_at": NOW + HOUR, "ends_at": NOW + DAY}, False, None, NOW + HOUR),
-        ({"enabled": False, "ends_at": NOW + HOUR}, False, None, None),
-    ],
+    {
+        "without an end it lasts forever": ({}, True, None, None),
+        "it is active until its end": ({"ends_at": NOW + HOUR}, True, NOW + HOUR, None),
+        "an ended one never returns": ({"ends_at": NOW - HOUR}, False, None, None),
+        "a future one shows its start": (
+            {"starts_at": NOW + HOUR, "ends_at": NOW + DAY},
+            False,
+            None,
+            NOW + HOUR,
+        ),
+        "a disabled one is off": ({"enabled": False, "ends_at": NOW + HOUR}, False, None, None),
+    },
 )
 async def test_a_silence_shows_whether_it_is_active(
     api: Api, given: dict[str, Any], active: bool, until: int | None, next_at: int | None

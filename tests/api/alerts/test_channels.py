@@ -7,6 +7,7 @@ import pytest
 
 from tests.api.harness import Api, serving
 from tests.support.store.stores import InMemory
+from tests.support.tables import table
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
 from tocsin.domain.errors import FieldProblem
@@ -88,26 +89,46 @@ OAUTH = {**MAIL, "oauth_token_url": "https://login.test", "oauth_client_id": "ap
 ELSEWHERE = {"api_url": "https://elsewhere.test"}
 
 
-@pytest.mark.slow(except_for=["telegram-plain4-credential4-change4"])
-@pytest.mark.parametrize(
+@pytest.mark.slow(except_for=["a bot token stays with its API"])
+@table(
     ("kind", "plain", "credential", "change"),
-    [
-        ("slack", {"channel": "#ops"}, {"token": "xoxb-1"}, ELSEWHERE),
-        ("pagerduty", {}, {"routing_key": "k"}, ELSEWHERE),
-        ("pagerduty", ELSEWHERE, {"routing_key": "k"}, {"api_url": None}),
-        ("opsgenie", {}, {"api_key": "k"}, ELSEWHERE),
-        ("telegram", {"chat": 1}, {"token": "1:k"}, ELSEWHERE),
-        (
+    {
+        "a Slack token stays with its API": (
+            "slack",
+            {"channel": "#ops"},
+            {"token": "xoxb-1"},
+            ELSEWHERE,
+        ),
+        "a routing key stays with its API": ("pagerduty", {}, {"routing_key": "k"}, ELSEWHERE),
+        "the default API is a new address too": (
+            "pagerduty",
+            ELSEWHERE,
+            {"routing_key": "k"},
+            {"api_url": None},
+        ),
+        "an Opsgenie key stays with its API": ("opsgenie", {}, {"api_key": "k"}, ELSEWHERE),
+        "a bot token stays with its API": ("telegram", {"chat": 1}, {"token": "1:k"}, ELSEWHERE),
+        "a webhook's headers stay with its path": (
             "webhook",
             {"url": "https://a.test/a"},
             {"headers": {"A": "k"}},
             {"url": "https://a.test/b"},
         ),
-        ("email", MAIL, {"password": "k"}, {"host": "elsewhere.test"}),
-        ("email", MAIL, {"password": "k"}, {"port": 2525}),
-        ("email", OAUTH, {"oauth_client_secret": "k"}, {"oauth_token_url": "https://b.test"}),
-        ("email", OAUTH, {"oauth_client_secret": "k"}, {"host": "elsewhere.test"}),
-    ],
+        "a password needs its host": ("email", MAIL, {"password": "k"}, {"host": "elsewhere.test"}),
+        "a password needs its port": ("email", MAIL, {"password": "k"}, {"port": 2525}),
+        "a client secret stays with its token URL": (
+            "email",
+            OAUTH,
+            {"oauth_client_secret": "k"},
+            {"oauth_token_url": "https://b.test"},
+        ),
+        "a client secret stays with its mail host": (
+            "email",
+            OAUTH,
+            {"oauth_client_secret": "k"},
+            {"host": "elsewhere.test"},
+        ),
+    },
 )
 async def test_a_new_address_needs_the_credential_again(api, kind, plain, credential, change):
     def body(settings):

@@ -5,6 +5,7 @@ import pytest
 from tests.api.periods.actions import advance, backfill, mark, post, progress
 from tests.api.periods.chain import NIGHTLY, finish_runs, local, on_day
 from tests.support.engine.engine_lab import ManualClock
+from tests.support.tables import table
 from tocsin.cluster.bus import Bus
 from tocsin.engine.maintenance.backfills import BackfillStarter
 
@@ -53,9 +54,13 @@ async def test_scheduled_runs_queue_behind_a_long_backfill_run(local):
     assert (await progress(local, "load"))["succeeded"] == 2
 
 
-@pytest.mark.parametrize(
+@table(
     ("delivery", "replaced", "calls", "failed"),
-    [("at_least_once", 1, 2, 0), ("at_least_once", 2, 2, 1), ("at_most_once", 1, 1, 1)],
+    {
+        "a replaced run is repeated": ("at_least_once", 1, 2, 0),
+        "a run that is replaced twice has failed": ("at_least_once", 2, 2, 1),
+        "a job that must never repeat a call gets no second one": ("at_most_once", 1, 1, 1),
+    },
 )
 async def test_a_replaced_run_is_repeated_once_if_the_job_allows_it(
     local, delivery, replaced, calls, failed

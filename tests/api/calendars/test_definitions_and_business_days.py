@@ -8,6 +8,7 @@ import pytest
 
 from tests.api.harness import JOB, JOBS
 from tests.support.processes.workers import workers_in_this_process
+from tests.support.tables import table
 from tocsin.services.calendars import libraries
 
 CALENDARS = "/api/v1/calendars"
@@ -27,29 +28,29 @@ async def preview(api, schedule, after, count=5):
     return (await api.ask("POST", PREVIEW, json=body)).json()
 
 
-@pytest.mark.parametrize(
+@table(
     ("calendar", "schedule", "description", "expected"),
-    [
-        (
+    {
+        "a month's last business day avoids a holiday": (
             {"country": "US"},
             {"cron": "0 18 * * *", "business_day": -1, "timezone": "America/New_York"},
             "At 18:00 on the last business day of the month (calendar office), America/New_York",
             ["2027-03-31T18:00:00-04:00", "2027-04-30T18:00:00-04:00", "2027-05-28T18:00:00-04:00"],
         ),
-        (
+        "a market is closed on Good Friday": (
             {"market": "nyse"},
             {"cron": "30 9 * * *", "timezone": "America/New_York"},
             "At 09:30 on business days (calendar office), America/New_York",
             ["2027-03-24T09:30:00-04:00", "2027-03-25T09:30:00-04:00", "2027-03-29T09:30:00-04:00"],
         ),
-        (
+        "a closed payday moves to the business day before": (
             {"country": "Germany", "region": "DE-BY"},
             {"cron": "0 7 25 * *", "when_closed": "previous", "timezone": "Europe/Berlin"},
             "At 07:00 on the 25th of the month, or on the previous business day (calendar office), "
             "Europe/Berlin",
             ["2028-10-25T07:00:00+02:00", "2028-11-24T07:00:00+01:00", "2028-12-22T07:00:00+01:00"],
         ),
-        (
+        "a fortnight keeps its local time when the clocks change": (
             {},
             {
                 "cron": "0 9 * * FRI",
@@ -60,19 +61,19 @@ async def preview(api, schedule, after, count=5):
             "At 09:00 on Friday, every 2 weeks from 1 January 2027, Europe/Berlin",
             ["2027-03-12T09:00:00+01:00", "2027-03-26T09:00:00+01:00", "2027-04-09T09:00:00+02:00"],
         ),
-        (
+        "a country's working Saturday is a business day": (
             {"country": "CN"},
             {"oncalendar": "09:00 Asia/Shanghai"},
             "At 09:00 on business days (calendar office), Asia/Shanghai",
             ["2026-02-13T09:00:00+08:00", "2026-02-14T09:00:00+08:00", "2026-02-24T09:00:00+08:00"],
         ),
-        (
+        "an open date overrides the country's weekend": (
             {"country": "IL", "open": ["2027-01-08"]},
             {"cron": "0 9 * * *"},
             "At 09:00 on business days (calendar office), UTC",
             ["2027-01-07T09:00:00+00:00", "2027-01-08T09:00:00+00:00", "2027-01-10T09:00:00+00:00"],
         ),
-    ],
+    },
 )
 async def test_common_business_schedules_give_the_expected_fire_times(
     api, calendar, schedule, description, expected

@@ -5,6 +5,7 @@ import pytest
 from tests.api.dependencies.driver import instant
 from tests.api.dependencies.driver import site as empty_site
 from tests.api.harness import JOBS
+from tests.support.tables import table
 
 __all__ = ["empty_site"]
 
@@ -84,16 +85,31 @@ async def test_saving_the_same_definition_again_keeps_the_pins_and_the_version(s
         assert "pins" not in str(saved)
 
 
-@pytest.mark.slow(except_for=["sqlite-before1-23T12:00-edit1-22T07:00"])
+@pytest.mark.slow(except_for=["sqlite-a new rule for closed days moves it back"])
 @pytest.mark.common_sql
-@pytest.mark.parametrize(
+@table(
     ("before", "now", "edit", "expected"),
-    [
-        ({"calendar": "open"}, "23T12:00", {"calendar": "shut"}, "22T07:00"),
-        ({"when_closed": "skip"}, "23T12:00", {"when_closed": "previous"}, "22T07:00"),
-        ({"when_closed": "next"}, "25T12:00", {"calendar": None}, "25T07:00"),
-        ({}, "22T06:00", {"cron": "0 5 25 * *"}, "22T05:00"),
-    ],
+    {
+        "a new calendar moves it back": (
+            {"calendar": "open"},
+            "23T12:00",
+            {"calendar": "shut"},
+            "22T07:00",
+        ),
+        "a new rule for closed days moves it back": (
+            {"when_closed": "skip"},
+            "23T12:00",
+            {"when_closed": "previous"},
+            "22T07:00",
+        ),
+        "removing the calendar undoes its postponement": (
+            {"when_closed": "next"},
+            "25T12:00",
+            {"calendar": None},
+            "25T07:00",
+        ),
+        "an earlier hour loses no run": ({}, "22T06:00", {"cron": "0 5 25 * *"}, "22T05:00"),
+    },
 )
 async def test_a_run_that_moves_into_the_past_is_a_misfire(site, before, now, edit, expected):
     await create(site, **before)

@@ -9,6 +9,7 @@ import pytest
 from tests.api.harness import EXECUTIONS, JOBS, Api
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tests.support.tables import table
 from tocsin.cluster.bus import ExecutionsChanged
 from tocsin.domain.executions.model import (
     ResponseExcerpt,
@@ -119,14 +120,14 @@ class TestTrigger:
         answer = await api.ask("POST", TRIGGER, status=409)
         assert answer.json()["code"] == "wrong_status"
 
-    @pytest.mark.parametrize(
+    @table(
         ("overlap", "state", "reason", "queued"),
-        [
-            ("allow", "pending", None, False),
-            ("skip", "skipped", "overlap", False),
-            ("queue", "pending", None, True),
-            ("replace", "pending", None, False),
-        ],
+        {
+            "both runs may go at once": ("allow", "pending", None, False),
+            "the new run gives way": ("skip", "skipped", "overlap", False),
+            "the new run waits for its turn": ("queue", "pending", None, True),
+            "the old run gives way": ("replace", "pending", None, False),
+        },
     )
     async def test_a_trigger_follows_the_overlap_policy(
         self, api: Api, overlap: str, state: str, reason: str | None, queued: bool

@@ -6,6 +6,7 @@ from tests.api.access.callers import AUDIT
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.operations import API, operations
 from tests.support.build import HOUR, NOW
+from tests.support.tables import table
 from tocsin.domain.instant import format_instant
 
 __all__ = ["operations"]
@@ -64,31 +65,71 @@ async def test_every_action_refuses_the_limits_that_it_does_not_declare(operatio
     assert not faults, "\n".join(faults)
 
 
-@pytest.mark.slow(except_for=["post-/runners/{name}/drain-body10-resume"])
-@pytest.mark.parametrize(
+@pytest.mark.slow(except_for=["a drain has no end"])
+@table(
     ("method", "path", "body", "remedy"),
-    [
-        ("post", "/monitors/{ref}/cancel", {"run": "a"}, "?run="),
-        ("post", "/jobs/{ref}/cancel", {"execution": "a"}, "POST /api/v1/executions/ID/cancel"),
-        ("post", "/jobs/{ref}/skip", {"fire_time": LIMITS["fire_time"]}, "/jobs/JOB/marks"),
-        ("post", "/jobs/{ref}/pause", {"for": "2h"}, '"until": "2h"'),
-        ("post", "/jobs/{ref}/pause", {"hours": 2}, '"until": "2h"'),
-        ("post", "/jobs/{ref}/pause", {"paused_until": LIMITS["fire_time"]}, '"until": "2h"'),
-        ("post", "/jobs/{ref}/resume", {"at": LIMITS["fire_time"]}, '"until": "2h"'),
-        ("post", "/jobs/{ref}/cancel", {"keep_schedule": True}, "POST /api/v1/jobs/JOB/stop"),
-        ("post", "/jobs/{ref}/stop", {"state": "pending"}, "note"),
-        ("post", "/pools/{name}/pause", {"until": "2h"}, "resume"),
-        ("post", "/runners/{name}/drain", {"until": "2h"}, "resume"),
-        ("post", "/pools/{name}/purge", {"job": "x"}, "POST /api/v1/jobs/JOB/stop"),
-        ("post", "/pools/{name}/purge", {"runs": []}, "leave it out"),
-        ("post", "/pools/{name}/purge", {"tags": ["a"]}, "leave it out"),
-        ("post", "/executions/{ref}/retry", {"dry_run": True}, "POST /api/v1/executions:retry"),
-        ("post", "/executions/{ref}/cancel", {"force": True}, "?force="),
-        ("delete", "/jobs/{ref}", {"dry_run": True}, "leave it out"),
-        ("delete", "/jobs/{ref}", {"dryRun": "yes"}, "leave it out"),
-        ("delete", "/jobs/{ref}", {"namespace": "staging"}, "?namespace="),
-        ("put", "/sources/{name}", {"dry_run": True}, "leave it out"),
-    ],
+    {
+        "the run belongs in the query": ("post", "/monitors/{ref}/cancel", {"run": "a"}, "?run="),
+        "one run is cancelled at its own URL": (
+            "post",
+            "/jobs/{ref}/cancel",
+            {"execution": "a"},
+            "POST /api/v1/executions/ID/cancel",
+        ),
+        "a certain time is skipped with a mark": (
+            "post",
+            "/jobs/{ref}/skip",
+            {"fire_time": LIMITS["fire_time"]},
+            "/jobs/JOB/marks",
+        ),
+        "the length is called until": ("post", "/jobs/{ref}/pause", {"for": "2h"}, '"until": "2h"'),
+        "a unit is no field": ("post", "/jobs/{ref}/pause", {"hours": 2}, '"until": "2h"'),
+        "a response's field does not end a pause": (
+            "post",
+            "/jobs/{ref}/pause",
+            {"paused_until": LIMITS["fire_time"]},
+            '"until": "2h"',
+        ),
+        "a later resume is the end of a pause": (
+            "post",
+            "/jobs/{ref}/resume",
+            {"at": LIMITS["fire_time"]},
+            '"until": "2h"',
+        ),
+        "keeping the schedule is a stop": (
+            "post",
+            "/jobs/{ref}/cancel",
+            {"keep_schedule": True},
+            "POST /api/v1/jobs/JOB/stop",
+        ),
+        "a stop selects by no state": ("post", "/jobs/{ref}/stop", {"state": "pending"}, "note"),
+        "a pool's pause has no end": ("post", "/pools/{name}/pause", {"until": "2h"}, "resume"),
+        "a drain has no end": ("post", "/runners/{name}/drain", {"until": "2h"}, "resume"),
+        "one job's runs are stopped, not purged": (
+            "post",
+            "/pools/{name}/purge",
+            {"job": "x"},
+            "POST /api/v1/jobs/JOB/stop",
+        ),
+        "an empty list is no limit": ("post", "/pools/{name}/purge", {"runs": []}, "leave it out"),
+        "tags limit no purge": ("post", "/pools/{name}/purge", {"tags": ["a"]}, "leave it out"),
+        "only a bulk retry has a dry run": (
+            "post",
+            "/executions/{ref}/retry",
+            {"dry_run": True},
+            "POST /api/v1/executions:retry",
+        ),
+        "force goes in the query": ("post", "/executions/{ref}/cancel", {"force": True}, "?force="),
+        "a deletion has no dry run": ("delete", "/jobs/{ref}", {"dry_run": True}, "leave it out"),
+        "a dry run in any spelling": ("delete", "/jobs/{ref}", {"dryRun": "yes"}, "leave it out"),
+        "the namespace belongs in the query": (
+            "delete",
+            "/jobs/{ref}",
+            {"namespace": "staging"},
+            "?namespace=",
+        ),
+        "a source has no dry run": ("put", "/sources/{name}", {"dry_run": True}, "leave it out"),
+    },
 )
 async def test_a_refusal_names_the_field_and_a_remedy_and_changes_nothing(
     operations, method, path, body, remedy

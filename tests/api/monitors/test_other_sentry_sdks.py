@@ -12,6 +12,7 @@ from cronsim import CronSim
 
 from tests.api.access.callers import guarded
 from tests.support.build import MINUTE
+from tests.support.tables import table
 
 RUN = "5f0c1e7a9b3d4c62a8e4d17b06c93f21"
 TRACE = {"trace": {"trace_id": "a" * 32, "span_id": "b" * 16}}
@@ -138,21 +139,26 @@ async def test_each_form_of_a_schedule_is_understood(send, sdk, sent, wanted):
     assert {field: schedule[field] for field in wanted} == wanted
 
 
-@pytest.mark.parametrize(
+@table(
     ("value", "zone", "cron", "timezone"),
-    [
-        ("0 30 4 * *", "*", "0 30 4 * * *", "UTC"),
-        ("0 0 9 * *", "1-5", "0 0 9 * * 1-5", "UTC"),
-        ("0 0 9 * *", "monday", "0 0 9 * * MON", "UTC"),
-        ("0 30 4 * * *", "Europe/Oslo", "0 30 4 * * *", "Europe/Oslo"),
-        ("0 9 * * mon", None, "0 9 * * mon", "UTC"),
-        ("0 9 * march,april Monday-Friday", None, "0 9 * MAR,APR MON-FRI", "UTC"),
-        ("0 9 last * *", None, "0 9 L * *", "UTC"),
-        ("0 22-4 * * *", None, "0 22-23,0-4 * * *", "UTC"),
-        ("0 9 * * *", "+02:00", "0 9 * * *", "Etc/GMT-2"),
-        ("0 9 * * *", "UTC-05:00", "0 9 * * *", "Etc/GMT+5"),
-        ("0 9 * * * +0530", None, "0 9 * * *", "Asia/Kolkata"),
-    ],
+    {
+        "a sixth field sent as the zone is put back": ("0 30 4 * *", "*", "0 30 4 * * *", "UTC"),
+        "weekdays sent as the zone are put back": ("0 0 9 * *", "1-5", "0 0 9 * * 1-5", "UTC"),
+        "a day's name is no zone": ("0 0 9 * *", "monday", "0 0 9 * * MON", "UTC"),
+        "a real zone is kept": ("0 30 4 * * *", "Europe/Oslo", "0 30 4 * * *", "Europe/Oslo"),
+        "plain cron is kept": ("0 9 * * mon", None, "0 9 * * mon", "UTC"),
+        "full names are shortened": (
+            "0 9 * march,april Monday-Friday",
+            None,
+            "0 9 * MAR,APR MON-FRI",
+            "UTC",
+        ),
+        "last means the month's last day": ("0 9 last * *", None, "0 9 L * *", "UTC"),
+        "a range across midnight is split": ("0 22-4 * * *", None, "0 22-23,0-4 * * *", "UTC"),
+        "an offset becomes a fixed zone": ("0 9 * * *", "+02:00", "0 9 * * *", "Etc/GMT-2"),
+        "an offset may follow UTC": ("0 9 * * *", "UTC-05:00", "0 9 * * *", "Etc/GMT+5"),
+        "half an hour needs a named zone": ("0 9 * * * +0530", None, "0 9 * * *", "Asia/Kolkata"),
+    },
 )
 async def test_the_schedules_of_fugit_are_understood(send, value, zone, cron, timezone):
     schedule = (await send(*sidekiq("in_progress", crontab(value), zone)))["schedule"]

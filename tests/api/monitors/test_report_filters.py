@@ -4,27 +4,46 @@ import pytest
 
 from tests.api.monitors.single_monitor import SYNC, ping_url
 from tests.support.build import MINUTE
+from tests.support.tables import table
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "end", "body", "health", "error"),
-    [
-        ({"success_codes": [24]}, "/24", "", "up", None),
-        ({"success_codes": [24]}, "/23", "a\nb\n", "down", "exit status 23: b"),
-        (
+    {
+        "a listed exit code succeeds": ({"success_codes": [24]}, "/24", "", "up", None),
+        "another exit code fails": (
+            {"success_codes": [24]},
+            "/23",
+            "a\nb\n",
+            "down",
+            "exit status 23: b",
+        ),
+        "a failure keyword overrides a listed exit code": (
             {"success_codes": [24], "failure_keywords": ["ü"]},
             "/24",
             "ü",
             "down",
             'the output contains "ü"',
         ),
-        ({"failure_keywords": ["ERROR"]}, "", "0 errors", "up", None),
-        ({"success_keywords": ["done"]}, "", "", "down", "the output contains no success keyword"),
-        ({"success_keywords": ["done"]}, "/start", "", "up", None),
-        ({"success_keywords": ["done"]}, "/fail", "done", "down", "done"),
-        ({"success_keywords": ["done"], "unmatched": "ignore"}, "", "x", "new", None),
-        ({"shortest_run": "1m"}, "", "", "up", None),
-    ],
+        "a keyword's case matters": ({"failure_keywords": ["ERROR"]}, "", "0 errors", "up", None),
+        "a success needs its keyword": (
+            {"success_keywords": ["done"]},
+            "",
+            "",
+            "down",
+            "the output contains no success keyword",
+        ),
+        "a start needs no keyword": ({"success_keywords": ["done"]}, "/start", "", "up", None),
+        "a failure stays one": ({"success_keywords": ["done"]}, "/fail", "done", "down", "done"),
+        "an ignored ping is no result": (
+            {"success_keywords": ["done"], "unmatched": "ignore"},
+            "",
+            "x",
+            "new",
+            None,
+        ),
+        "an unknown duration is not too short": ({"shortest_run": "1m"}, "", "", "up", None),
+    },
 )
 async def test_filters_decide_what_a_ping_means(api, fields, end, body, health, error):
     await api.client.post(await ping_url(api, **fields) + end, content=body)

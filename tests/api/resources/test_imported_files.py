@@ -1,23 +1,27 @@
 """One imported file does not replace the jobs and credentials of another."""
 
-import pytest
-
 from tests.api.resources.plans import API, OAUTH, ORIGINS, errors, job, send
+from tests.support.tables import table
 
 
 def imported(name, source, origin=None, **fields):
     return job(name, origin, metadata={"imported_from": source}, **fields)
 
 
-@pytest.mark.parametrize(
+@table(
     ("old", "new", "action", "warning"),
-    [
-        ("a", "a", "update", None),
-        ("a", "b", "refuse", None),
-        (None, "b (pipe)", "update", None),
-        ("a (pipe)", "a (pipe)", "update", "from a pipe"),
-        ("pasted text (pipe)", "pasted text (pipe)", "update", "earlier paste"),
-    ],
+    {
+        "the same file updates its job": ("a", "a", "update", None),
+        "another file must not replace it": ("a", "b", "refuse", None),
+        "a job that was never imported may be replaced": (None, "b (pipe)", "update", None),
+        "two pipes may be different files": ("a (pipe)", "a (pipe)", "update", "from a pipe"),
+        "two pastes may be different files": (
+            "pasted text (pipe)",
+            "pasted text (pipe)",
+            "update",
+            "earlier paste",
+        ),
+    },
 )
 async def test_a_job_is_replaced_only_from_its_own_source(api, old, new, action, warning):
     await api.create(**imported("job", old))
@@ -26,13 +30,13 @@ async def test_a_job_is_replaced_only_from_its_own_source(api, old, new, action,
     assert warning in step["warning"] if warning else not step.get("warning")
 
 
-@pytest.mark.parametrize(
+@table(
     ("source", "client", "refused", "warns"),
-    [
-        ("first", "other", [], False),
-        ("second", "tocsin", [], True),
-        ("second", "other", ["credential/api", "job/new"], False),
-    ],
+    {
+        "its own source may change it": ("first", "other", [], False),
+        "another source may share it, with a warning": ("second", "tocsin", [], True),
+        "another source cannot edit it": ("second", "other", ["credential/api", "job/new"], False),
+    },
 )
 async def test_a_credential_belongs_to_the_source_of_its_jobs(api, source, client, refused, warns):
     credential = {"name": "api", "origins": ORIGINS, **OAUTH}

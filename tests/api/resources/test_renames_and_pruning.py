@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.resources.plans import API, WEBHOOK, YEARLY, errors, job, send
+from tests.support.tables import table
 
 PRUNE = {"owner": "shop", "prune": True}
 
@@ -41,19 +42,29 @@ async def test_a_rename_is_suggested_for_a_new_job_with_the_target_of_a_pruned_o
 
 
 @pytest.mark.parametrize("others", [0, 30])
-@pytest.mark.parametrize(
+@table(
     ("schedule", "change", "options", "is_twin"),
-    [
-        ({"cron": "0 6 20 * *"}, {}, {}, True),
-        ({"cron": "0 6 20 * *", "jitter": "1h"}, {"tags": ["billing"]}, {}, True),
-        ({"every": "30d"}, {}, {}, True),
-        ({"at": "2030-01-01T00:00:00Z"}, {}, {}, True),
-        ({"cron": "0 6 20 * *"}, {}, PRUNE, False),
-        ({"cron": "0 6 20 * *"}, {"renamed_from": "old"}, {}, False),
-        ({"cron": "0 6 20 * *"}, {"schedule": {"cron": "0 6 21 * *"}}, {}, False),
-        ({"cron": "0 6 20 * *"}, {"target": {"log": "x2"}}, {}, False),
-        (None, {}, {}, False),
-    ],
+    {
+        "the same calls would be made twice": ({"cron": "0 6 20 * *"}, {}, {}, True),
+        "jitter and tags do not change the work": (
+            {"cron": "0 6 20 * *", "jitter": "1h"},
+            {"tags": ["billing"]},
+            {},
+            True,
+        ),
+        "an interval can be doubled too": ({"every": "30d"}, {}, {}, True),
+        "a one-off call can be doubled too": ({"at": "2030-01-01T00:00:00Z"}, {}, {}, True),
+        "pruning removes the old job": ({"cron": "0 6 20 * *"}, {}, PRUNE, False),
+        "a rename leaves one job": ({"cron": "0 6 20 * *"}, {"renamed_from": "old"}, {}, False),
+        "another day is other work": (
+            {"cron": "0 6 20 * *"},
+            {"schedule": {"cron": "0 6 21 * *"}},
+            {},
+            False,
+        ),
+        "the target is different": ({"cron": "0 6 20 * *"}, {"target": {"log": "x2"}}, {}, False),
+        "without a schedule nothing runs twice": (None, {}, {}, False),
+    },
 )
 async def test_a_plan_warns_of_a_new_job_beside_one_with_the_same_calls(
     api, schedule, change, options, is_twin, others

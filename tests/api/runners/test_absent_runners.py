@@ -4,6 +4,7 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.runners.commands import RUNNERS, RUNNING, lab, quick
+from tests.support.tables import table
 from tocsin.domain.instant import MINUTE, SECOND, parse_instant
 
 __all__ = ["lab", "quick"]
@@ -120,14 +121,14 @@ async def test_a_job_that_hangs_leaves_slots_for_others(quick):
     assert await runner.poll(capacity=2) == [f"{other}.1"]
 
 
-@pytest.mark.parametrize(
+@table(
     ("commands", "away", "polls", "reason"),
-    [
-        (["backup"], 0, True, "no free slot, see --max-runs"),
-        (["backup"], 0, False, "not responding"),
-        (["backup"], MINUTE, False, "offline"),
-        (["other"], 0, True, "lacks the command backup"),
-    ],
+    {
+        "it polls but is full": (["backup"], 0, True, "no free slot, see --max-runs"),
+        "it has just stopped polling": (["backup"], 0, False, "not responding"),
+        "it has long stopped polling": (["backup"], MINUTE, False, "offline"),
+        "its file lacks the command": (["other"], 0, True, "lacks the command backup"),
+    },
 )
 async def test_the_alert_says_why_a_runner_takes_no_run(quick, commands, away, polls, reason):
     runner = await quick.runner("db-1", commands=commands)

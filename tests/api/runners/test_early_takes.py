@@ -9,6 +9,7 @@ from starlette.responses import JSONResponse
 from tests.api.harness import JOBS
 from tests.api.runners.commands import RUNNERS, lab, quick
 from tests.support import build
+from tests.support.tables import table
 from tocsin.cluster.bus import CommandsWaiting
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import StoreUnavailable
@@ -257,13 +258,13 @@ async def test_an_edit_while_the_take_waits_applies_to_the_run(quick, place):
     assert (await take)["args"] == ["new"]
 
 
-@pytest.mark.parametrize(
+@table(
     ("method", "path", "body", "reason"),
-    [
-        ("POST", "/pause", None, "paused"),
-        ("DELETE", "", None, "deleted"),
-        ("PATCH", "", {"schedule": {"cron": "0 0 1 1 *"}}, "changed"),
-    ],
+    {
+        "a paused job does not start": ("POST", "/pause", None, "paused"),
+        "a deleted job does not start": ("DELETE", "", None, "deleted"),
+        "an outdated run is dropped": ("PATCH", "", {"schedule": {"cron": "0 0 1 1 *"}}, "changed"),
+    },
 )
 async def test_a_change_that_the_claiming_node_missed_prevents_the_start(
     lab, method, path, body, reason

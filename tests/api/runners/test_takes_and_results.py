@@ -8,6 +8,7 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.api.runners.commands import RUNNERS, RUNNING, FakeRunner, lab, quick
+from tests.support.tables import table
 from tocsin.domain.instant import DAY, MINUTE, SECOND
 from tocsin.domain.secrets.references import SecretNotReadYet
 from tocsin.services.secrets.cache import Vault
@@ -318,9 +319,12 @@ async def test_the_audit_log_has_a_command_but_not_its_credentials(quick):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
+@table(
     ("method", "path", "status", "reason"),
-    [("POST", "/pause", 200, "paused"), ("DELETE", "", 204, "deleted")],
+    {
+        "a pause spares only the started run": ("POST", "/pause", 200, "paused"),
+        "a deletion spares only the started run": ("DELETE", "", 204, "deleted"),
+    },
 )
 async def test_pausing_or_deleting_cancels_a_run_that_no_runner_has_taken(
     lab, method, path, status, reason

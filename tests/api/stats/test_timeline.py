@@ -8,6 +8,7 @@ from tests.api.harness import JOBS, Api
 from tests.api.job_runs import fire
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, job, new_job
 from tests.support.store.drive import add, change
+from tests.support.tables import table
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant
@@ -89,16 +90,16 @@ class TestTimeline:
             found = await api.get(TIMELINE, **window(NOW, NOW + until * MINUTE))
             assert sum(one["fires"] for one in found["ahead"]) == fires
 
-    @pytest.mark.parametrize(
+    @table(
         ("since", "until", "step", "field"),
-        [
-            (NOW - 15 * DAY, NOW, "1h", "since"),
-            (NOW, NOW + 61 * DAY, "1d", "until"),
-            (NOW, NOW, "1m", "until"),
-            (NOW, NOW + DAY, "1m", "step"),
-            (NOW, NOW + HOUR, "90s", "step"),
-            (NOW, NOW + HOUR, "soon", "step"),
-        ],
+        {
+            "it begins too far back": (NOW - 15 * DAY, NOW, "1h", "since"),
+            "it ends too far ahead": (NOW, NOW + 61 * DAY, "1d", "until"),
+            "it is empty": (NOW, NOW, "1m", "until"),
+            "it has too many steps": (NOW, NOW + DAY, "1m", "step"),
+            "a step must be whole minutes": (NOW, NOW + HOUR, "90s", "step"),
+            "a step must be a duration": (NOW, NOW + HOUR, "soon", "step"),
+        },
     )
     async def test_an_invalid_timeline_window_is_rejected(
         self, api: Api, since: int, until: int, step: str, field: str

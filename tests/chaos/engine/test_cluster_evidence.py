@@ -12,6 +12,7 @@ from tests.chaos.engine.evidence_samples import ANSWERED, FIRE, ID, JOB, ROW, SE
 from tests.support.processes.cluster import Disturbance, Life
 from tests.support.processes.process import Row, rfc3339
 from tests.support.processes.receiver import Arrival
+from tests.support.tables import table
 
 LIVES = [
     Life(incarnation="1234567890", node="node-0", began_ns=0, ended_ns=None),
@@ -50,50 +51,66 @@ def test_what_is_right_passes() -> None:
     check_shots([JOB], [unnamed], [_call(1), _call(3_000)], [KILL], LIVES)
 
 
-@pytest.mark.parametrize(
+@table(
     ("job", "rows", "calls", "disturbances", "why"),
-    [
-        (JOB, [], [], [], "without an execution"),
-        (JOB, [ROW, replace(ROW, id="other")], [_call(1)], [], "two executions"),
-        (JOB, [ROW], [], [], "never arrived"),
-        (JOB, [ROW], [_call(1), _call(2)], [], "without a reason"),
-        (JOB, [ROW], [_call(1), _call(2, execution_id="other")], [], "do not exist"),
-        (JOB, [ROW], [_call(1, key="other")], [], "two different keys"),
-        (JOB, [replace(ROW, state="pending")], [_call(1)], [], "pending"),
-        (JOB, [ROW], [_call(1)], [KILL], "not in the history"),
-        # Lost, although nothing was done to any node, or to another one only, or later.
-        (JOB, [RESCUED], [_call(1), _call(3_000)], [], "which nothing was done to"),
-        (
+    {
+        "a job was never run": (JOB, [], [], [], "without an execution"),
+        "a job was run twice": (
+            JOB,
+            [ROW, replace(ROW, id="other")],
+            [_call(1)],
+            [],
+            "two executions",
+        ),
+        "a recorded call never arrived": (JOB, [ROW], [], [], "never arrived"),
+        "a repeat has no cause": (JOB, [ROW], [_call(1), _call(2)], [], "without a reason"),
+        "a call belongs to no run": (
+            JOB,
+            [ROW],
+            [_call(1), _call(2, execution_id="other")],
+            [],
+            "do not exist",
+        ),
+        "a call has the wrong key": (JOB, [ROW], [_call(1, key="other")], [], "two different keys"),
+        "a run never ended": (JOB, [replace(ROW, state="pending")], [_call(1)], [], "pending"),
+        "a run is missing from the history": (JOB, [ROW], [_call(1)], [KILL], "not in the history"),
+        "a call was lost although no node was disturbed": (
+            JOB,
+            [RESCUED],
+            [_call(1), _call(3_000)],
+            [],
+            "which nothing was done to",
+        ),
+        "a fault of another node explains no loss": (
             JOB,
             [RESCUED],
             [_call(1), _call(3_000)],
             [replace(KILL, node="node-1")],
             "which nothing was done to",
         ),
-        (
+        "a later fault explains no loss": (
             JOB,
             [RESCUED],
             [_call(1), _call(3_000)],
             [replace(KILL, began_ns=(FIRE + 9_000) * 1_000_000)],
             "which nothing was done to",
         ),
-        # Both calls before the kill: it is no reason.
-        (JOB, [RESCUED], [_call(1), _call(2)], [KILL], "in between"),
-        (
+        "a later kill is no excuse": (JOB, [RESCUED], [_call(1), _call(2)], [KILL], "in between"),
+        "a kill does not excuse a forbidden repeat": (
             replace(JOB, at_most_once=True),
             [RESCUED],
             [_call(1), _call(3_000)],
             [KILL],
             "at most once, but repeated",
         ),
-        (
+        "a lost call was not repeated": (
             JOB,
             [replace(ROW, state="failed", reason="lost", attempts=[LOST])],
             [_call(1)],
             [KILL],
             "failed",
         ),
-    ],
+    },
 )
 def test_each_breach_is_seen(
     job: OneShot,

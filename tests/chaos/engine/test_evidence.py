@@ -16,6 +16,7 @@ from tests.chaos.engine.evidence import (
 from tests.chaos.engine.evidence_samples import FIRE, ID, JOB, ROW, SECOND
 from tests.support.processes.process import Row, rfc3339
 from tests.support.processes.receiver import Arrival
+from tests.support.tables import table
 
 LOST = {"number": 1, "http_status": None, "error_kind": "lost"}
 KILL = Interruption(
@@ -39,40 +40,57 @@ def test_what_is_right_passes() -> None:
     assert (counts.repeats, counts.in_flight, counts.lost_attempts) == (1, 1, 1)
 
 
-@pytest.mark.parametrize(
+@table(
     ("job", "rows", "calls", "kills", "why"),
-    [
-        (JOB, [], [], [], "without an execution"),
-        (JOB, [ROW, replace(ROW, id="other")], [_call(1)], [], "two executions"),
-        (JOB, [ROW], [], [], "never arrived"),
-        (JOB, [ROW], [_call(1), _call(2)], [], "without a reason"),
-        (JOB, [ROW], [_call(1), _call(2, execution_id="other")], [], "do not exist"),
-        (JOB, [replace(ROW, state="failed", attempts=[LOST])], [_call(1)], [], "without a reason"),
-        (JOB, [replace(ROW, state="pending")], [_call(1)], [], "pending"),
-        (JOB, [ROW], [_call(1)], [KILL], "not in the history"),
-        # Both calls before the kill: it is no reason.
-        (
+    {
+        "a job was never run": (JOB, [], [], [], "without an execution"),
+        "a job was run twice": (
+            JOB,
+            [ROW, replace(ROW, id="other")],
+            [_call(1)],
+            [],
+            "two executions",
+        ),
+        "a recorded call never arrived": (JOB, [ROW], [], [], "never arrived"),
+        "a repeat has no cause": (JOB, [ROW], [_call(1), _call(2)], [], "without a reason"),
+        "a call belongs to no run": (
+            JOB,
+            [ROW],
+            [_call(1), _call(2, execution_id="other")],
+            [],
+            "do not exist",
+        ),
+        "a call was lost without a kill": (
+            JOB,
+            [replace(ROW, state="failed", attempts=[LOST])],
+            [_call(1)],
+            [],
+            "without a reason",
+        ),
+        "a run never ended": (JOB, [replace(ROW, state="pending")], [_call(1)], [], "pending"),
+        "a run is missing from the history": (JOB, [ROW], [_call(1)], [KILL], "not in the history"),
+        "a later kill is no excuse": (
             JOB,
             [replace(ROW, attempts=[LOST, SECOND])],
             [_call(1), _call(2)],
             [KILL],
             "not because its node was interrupted",
         ),
-        (
+        "a kill does not excuse a forbidden repeat": (
             replace(JOB, at_most_once=True),
             [replace(ROW, attempts=[LOST, SECOND])],
             [_call(1), _call(5_000)],
             [KILL],
             "at most once, but repeated",
         ),
-        (
+        "a lost call was not repeated": (
             JOB,
             [replace(ROW, state="failed", reason="lost", attempts=[LOST])],
             [_call(1)],
             [KILL],
             "failed",
         ),
-    ],
+    },
 )
 def test_each_breach_is_seen(
     job: OneShot,

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.tables import table
 from tests.unit.cli.fake_api import api_fixture
 from tocsin.cli.main import run
 
@@ -176,17 +177,22 @@ def test_other_guards_are_kept_with_a_warning(crontab, capsys, command, warning)
     assert command in errors
 
 
-@pytest.mark.parametrize(
+@table(
     ("commands", "options", "user", "warns"),
-    [
-        (["shopdeploy /opt/a", "root /opt/b"], [], "shopdeploy ", True),
-        (["shopdeploy if [ -x /a ]; then /a; fi"], [], "shopdeploy ", True),
-        (["shopdeploy /opt/a"], [], "", True),
-        (["shopdeploy /opt/a"], ["--user-column"], "shopdeploy ", False),
-        (["root /opt/a"], [], "root ", False),
-        (["root /opt/a"], ["--no-user-column"], "", False),
-        (["php /opt/a", "nice curl a"], [], "", False),
-    ],
+    {
+        "one known user is a hint": (["shopdeploy /opt/a", "root /opt/b"], [], "shopdeploy ", True),
+        "a word before a shell keyword is probably a user": (
+            ["shopdeploy if [ -x /a ]; then /a; fi"],
+            [],
+            "shopdeploy ",
+            True,
+        ),
+        "an unknown word is read as the command": (["shopdeploy /opt/a"], [], "", True),
+        "the option settles it": (["shopdeploy /opt/a"], ["--user-column"], "shopdeploy ", False),
+        "a well-known user leaves no doubt": (["root /opt/a"], [], "root ", False),
+        "the option overrules the detection": (["root /opt/a"], ["--no-user-column"], "", False),
+        "well-known programs leave no doubt": (["php /opt/a", "nice curl a"], [], "", False),
+    },
 )
 def test_the_user_column_is_detected_or_given(crontab, capsys, commands, options, user, warns):
     crontab.write_text("".join(f"@daily {command}\n" for command in commands))

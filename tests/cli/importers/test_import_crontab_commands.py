@@ -9,19 +9,20 @@ from tests.cli.importers.importing import (  # noqa: F401
     runner_file_fixture,
     units,
 )
+from tests.support.tables import table
 
 YEAR = r"$(date +\%Y)"
 
 
-@pytest.mark.parametrize(
+@table(
     ("shell", "test", "status", "output"),
-    [
-        ("bash", f"[[ {YEAR} -gt 1 && {YEAR} -gt 2 ]]", 0, "ran\n"),
-        ("bash", f"[[ {YEAR} -gt 1 && {YEAR} -lt 2 ]]", 0, ""),
-        ("bash", f"(( {YEAR} > 1 && {YEAR} < 2 ))", 0, ""),
-        ("sh", f'[ "{YEAR} &&" != "" ]', 0, "ran\n"),
-        ("sh", f"[ {YEAR} -gt one ]", 1, ""),
-    ],
+    {
+        "a true test runs the work": ("bash", f"[[ {YEAR} -gt 1 && {YEAR} -gt 2 ]]", 0, "ran\n"),
+        "a false test is no failure": ("bash", f"[[ {YEAR} -gt 1 && {YEAR} -lt 2 ]]", 0, ""),
+        "arithmetic is one test too": ("bash", f"(( {YEAR} > 1 && {YEAR} < 2 ))", 0, ""),
+        "a quoted operator does not split it": ("sh", f'[ "{YEAR} &&" != "" ]', 0, "ran\n"),
+        "a broken test fails the run": ("sh", f"[ {YEAR} -gt one ]", 1, ""),
+    },
 )
 def test_a_date_test_is_rewritten_as_a_whole_and_fails_if_broken(move, shell, test, status, output):
     (command,) = move(f"SHELL=/bin/{shell}\n@daily {test} && echo ran\n").commands.values()
@@ -100,8 +101,8 @@ def test_the_variables_and_accounts_of_pam_apply_on_this_host(move, tmp_path):
 
 @pytest.mark.parametrize(("name", "status"), [("purge", None), ("purge.dpkg-old", "paused")])
 def test_a_file_that_cron_ignores_is_paused(convert, move, name, status):
-    table = "@daily root /opt/purge\n@daily root curl a.example\n"
-    for result in (move(table, name=f"cron.d/{name}"), convert(table, name=f"cron.d/{name}")):
+    crontab = "@daily root /opt/purge\n@daily root curl a.example\n"
+    for result in (move(crontab, name=f"cron.d/{name}"), convert(crontab, name=f"cron.d/{name}")):
         assert [one.get("status") for one in result.jobs + result.monitors] == [status, status]
         assert ("cron ignores" in result.text) == bool(status)
 
@@ -121,8 +122,8 @@ def test_a_line_of_tocsin_exec_has_no_user_column(convert):
 
 
 def test_passwords_are_marked_as_secret(move):
-    table = "PGPASSWORD=hunter22\nDB=postgres://a:hunter22@db/a\nPGHOST=db\n@daily pg_dump\n"
-    assert move(table).commands["pg_dump"]["secret_env"] == ["PGPASSWORD", "DB"]
+    crontab = "PGPASSWORD=hunter22\nDB=postgres://a:hunter22@db/a\nPGHOST=db\n@daily pg_dump\n"
+    assert move(crontab).commands["pg_dump"]["secret_env"] == ["PGPASSWORD", "DB"]
 
 
 def test_a_password_in_a_line_gets_a_comment(move, runner_file):
@@ -131,11 +132,11 @@ def test_a_password_in_a_line_gets_a_comment(move, runner_file):
 
 
 def test_mailto_is_replaced_by_the_channel_that_is_named(move):
-    table = '@daily /opt/a\nMAILTO=ops@example.com\n@daily /opt/b\nMAILTO=""\n@daily /opt/c\n'
-    result = move(table)
+    crontab = '@daily /opt/a\nMAILTO=ops@example.com\n@daily /opt/b\nMAILTO=""\n@daily /opt/c\n'
+    result = move(crontab)
     assert not any("notify_output" in job for job in result.jobs)  # No channel has to exist.
     assert "Warning: output is stored instead of mailed to ops@example.com; to send" in result.text
-    chosen = move(table, "--notify-output", "ops")
+    chosen = move(crontab, "--notify-output", "ops")
     assert [job.get("notify_output") for job in chosen.jobs] == [["ops"], ["ops"], None]
 
 
@@ -149,9 +150,9 @@ def test_a_file_that_was_written_without_overlap_takes_the_same_import_again(mov
 
 
 def test_the_schedules_can_go_into_the_file_of_the_runner(move, runner_file):
-    table = "MAILTO=root\n0 2 * * * /opt/backup\n0 3 * * * /opt/sync $WHERE\n"
+    crontab = "MAILTO=root\n0 2 * * * /opt/backup\n0 3 * * * /opt/sync $WHERE\n"
     options = ("--schedules-in-file", "--notify-output", "ops")
-    result = move(table, *options)
+    result = move(crontab, *options)
     assert (result.status, result.output) == (0, "")
     job = {
         "schedule": {"cron": "0 2 * * *", "timezone": "UTC"},
@@ -164,7 +165,7 @@ def test_the_schedules_can_go_into_the_file_of_the_runner(move, runner_file):
     text = runner_file.read_text()
     assert "# paused because the crontab does not set WHERE" in text
     assert result.commands["sync"]["schedule"]["cron"] == "0 3 * * *"
-    assert (move(table, *options).status, runner_file.read_text()) == (0, text)
+    assert (move(crontab, *options).status, runner_file.read_text()) == (0, text)
 
     timer = units("ExecStart=/opt/a\nTimeoutSec=1h", "OnCalendar=daily\nPersistent=yes", "weekly")
     command = move(timer, "--schedules-in-file").commands["weekly"]

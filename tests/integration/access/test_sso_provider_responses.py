@@ -14,6 +14,7 @@ from msgspec import structs
 from tests.support.build import HOUR, NOW
 from tests.support.channels.service import Answer, answering
 from tests.support.store.stores import InMemory
+from tests.support.tables import table
 from tocsin.domain.access.sso_role_rules import parse_role_rules
 from tocsin.domain.access.sso_users import Identity
 from tocsin.node.settings import Settings
@@ -110,21 +111,36 @@ async def test_a_verified_address_is_preferred(provider):
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("claims", "answers", "error", "reason"),
-    [
-        ({"nonce": "another"}, {}, InvalidToken, "nonce"),
-        ({"azp": "another"}, {}, InvalidToken, "azp"),
-        ({}, {"/token": Answer(400, {"error": "invalid_grant"})}, InvalidToken, "was used"),
-        ({}, {"/keys": Answer(200, {"keys": []})}, ProviderUnavailable, "no usable"),
-        ({"groups": []}, {}, ProviderUnavailable, "userinfo returned 503"),
-        (
+    {
+        "the token is for another sign-in": ({"nonce": "another"}, {}, InvalidToken, "nonce"),
+        "the token is for another client": ({"azp": "another"}, {}, InvalidToken, "azp"),
+        "a code works only once": (
+            {},
+            {"/token": Answer(400, {"error": "invalid_grant"})},
+            InvalidToken,
+            "was used",
+        ),
+        "without keys no token can be checked": (
+            {},
+            {"/keys": Answer(200, {"keys": []})},
+            ProviderUnavailable,
+            "no usable",
+        ),
+        "missing claims need the userinfo endpoint": (
+            {"groups": []},
+            {},
+            ProviderUnavailable,
+            "userinfo returned 503",
+        ),
+        "groups that the provider omits grant no role": (
             {"groups": [], "hasgroups": True},
             {"/userinfo": Answer(200, {"sub": "kim"})},
             NoRole,
             "omitted",
         ),
-    ],
+    },
 )
 async def test_a_failed_sign_in_names_its_cause(provider, claims, answers, error, reason):
     provider.answers |= answers

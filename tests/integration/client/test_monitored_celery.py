@@ -5,6 +5,7 @@ from celery import Celery
 from celery.exceptions import Ignore, Reject
 
 from tests.support.processes.process import WAIT_TIMEOUT
+from tests.support.tables import table
 from tocsin import monitored
 
 app = Celery("shop", broker="memory://", set_as_current=False)
@@ -54,16 +55,21 @@ def test_a_retry_that_succeeds_raises_no_alert(run, name, first):
     assert run(name, work) == ([*LOGGED_RETRY, "started", "succeeded"], ["up"])
 
 
-@pytest.mark.parametrize(
+@table(
     ("name", "work", "options", "retries"),
-    [
-        ("retries-used-up", retry, {}, 2),
-        ("autoretries-used-up", raising(OSError("busy")), {}, 2),
-        ("own-limit", raising(OSError("busy")), {"retry_kwargs": {"max_retries": 1}}, 1),
-        ("other-error", raising(KeyError("a")), {}, 0),
-        ("excluded-error", raising(PermissionError("a")), {}, 0),
-        ("rejected", raising(Reject("a")), {}, 0),
-    ],
+    {
+        "explicit retries run out": ("retries-used-up", retry, {}, 2),
+        "automatic retries run out": ("autoretries-used-up", raising(OSError("busy")), {}, 2),
+        "the task's own limit applies": (
+            "own-limit",
+            raising(OSError("busy")),
+            {"retry_kwargs": {"max_retries": 1}},
+            1,
+        ),
+        "an unlisted error is final": ("other-error", raising(KeyError("a")), {}, 0),
+        "an excluded error is final": ("excluded-error", raising(PermissionError("a")), {}, 0),
+        "a rejected task is not retried": ("rejected", raising(Reject("a")), {}, 0),
+    },
 )
 def test_the_last_attempt_fails_the_run(run, name, work, options, retries):
     expected = [*LOGGED_RETRY * retries, "started", "failed"]

@@ -17,6 +17,7 @@ from tests.integration.credentials.conftest import LATER, save, secret
 from tests.integration.queues.jobs import definition, error_kinds, run
 from tests.support.channels.service import Answer, answering
 from tests.support.processes.process import wait_until
+from tests.support.tables import table
 from tocsin.domain.calls.aws import equivalent_status
 from tocsin.domain.credentials.model import Credential
 from tocsin.domain.instant import parse_instant
@@ -96,20 +97,55 @@ RUN_SYNC = "AWSStepFunctions.StartSyncExecution"
 THROTTLED = {"ErrorCode": "ThrottlingException"}
 
 
-@pytest.mark.slow(except_for=["AWSEvents.PutEvents-body5-Throttling-2"])
-@pytest.mark.parametrize(
+@pytest.mark.slow(except_for=["throttled events were not sent"])
+@table(
     ("operation", "body", "cause", "attempts"),
-    [
-        (RUN_TASK, {"tasks": [{}], "failures": []}, None, 1),
-        (RUN_TASK, {"tasks": [], "failures": [{"reason": "RESOURCE:MEMORY"}]}, "no task: RES", 2),
-        (RUN_TASK, {"tasks": [], "failures": [{"reason": "ATTRIBUTE"}]}, "ATTRIBUTE", 1),
-        (RUN_TASK, {"tasks": [{}], "failures": [{"reason": "AGENT"}]}, "only some", 1),
-        (PUT_EVENTS, {"FailedEntryCount": 0, "Entries": [{}]}, None, 1),
-        (PUT_EVENTS, {"FailedEntryCount": 1, "Entries": [THROTTLED]}, "Throttling", 2),
-        (PUT_EVENTS, {"FailedEntryCount": 1, "Entries": [{}, THROTTLED]}, "1 of 2", 1),
-        (RUN_SYNC, {"status": "SUCCEEDED", "output": '{"status": "FAILED"}'}, None, 1),
-        (RUN_SYNC, {"input": "x" * 200_000, "status": "FAILED", "error": "Boom"}, "Boom", 1),
-    ],
+    {
+        "a started task is a success": (RUN_TASK, {"tasks": [{}], "failures": []}, None, 1),
+        "a lack of capacity is temporary": (
+            RUN_TASK,
+            {"tasks": [], "failures": [{"reason": "RESOURCE:MEMORY"}]},
+            "no task: RES",
+            2,
+        ),
+        "a missing attribute is permanent": (
+            RUN_TASK,
+            {"tasks": [], "failures": [{"reason": "ATTRIBUTE"}]},
+            "ATTRIBUTE",
+            1,
+        ),
+        "a retry would repeat the started tasks": (
+            RUN_TASK,
+            {"tasks": [{}], "failures": [{"reason": "AGENT"}]},
+            "only some",
+            1,
+        ),
+        "all events were accepted": (PUT_EVENTS, {"FailedEntryCount": 0, "Entries": [{}]}, None, 1),
+        "throttled events were not sent": (
+            PUT_EVENTS,
+            {"FailedEntryCount": 1, "Entries": [THROTTLED]},
+            "Throttling",
+            2,
+        ),
+        "a retry would repeat the accepted events": (
+            PUT_EVENTS,
+            {"FailedEntryCount": 1, "Entries": [{}, THROTTLED]},
+            "1 of 2",
+            1,
+        ),
+        "a workflow's output is not its status": (
+            RUN_SYNC,
+            {"status": "SUCCEEDED", "output": '{"status": "FAILED"}'},
+            None,
+            1,
+        ),
+        "a failure is found behind a long input": (
+            RUN_SYNC,
+            {"input": "x" * 200_000, "status": "FAILED", "error": "Boom"},
+            "Boom",
+            1,
+        ),
+    },
 )
 def test_a_failure_with_status_200_is_retried_only_if_no_work_was_done(
     node, target, aws, operation, body, cause, attempts

@@ -10,6 +10,7 @@ import trustme
 
 from tests.support.channels.service import Answer, answering
 from tests.support.secrets.vault import running_vault
+from tests.support.tables import table
 from tocsin.services.secrets import hashicorp_vault
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.services.secrets.external_readers import SourceError, SourceOutage
@@ -163,17 +164,17 @@ def test_a_token_is_renewed_at_half_its_life_and_replaced_once_that_shrinks(cloc
         assert server.asked[0].headers["x-vault-namespace"] == "team"
 
 
-@pytest.mark.parametrize(
+@table(
     ("method", "status", "seconds", "secret", "is_repeated"),
-    [
-        ("approle", 400, 86_400, "old-id", False),
-        ("approle", 400, 0, "new-id", True),
-        ("approle", 400, 0, "", False),
-        ("approle", 400, 0, "two\nlines", False),
-        ("approle", 403, 299, "old-id", False),
-        ("approle", 403, 300, "old-id", True),
-        ("kubernetes", 400, 60, "old-id", True),
-    ],
+    {
+        "a rejected secret ID is never sent again": ("approle", 400, 86_400, "old-id", False),
+        "a new secret ID is tried at once": ("approle", 400, 0, "new-id", True),
+        "an empty file is no new secret ID": ("approle", 400, 0, "", False),
+        "a malformed file is no new secret ID": ("approle", 400, 0, "two\nlines", False),
+        "a locked role gets five minutes": ("approle", 403, 299, "old-id", False),
+        "a locked role is tried after five minutes": ("approle", 403, 300, "old-id", True),
+        "a Kubernetes login locks nothing": ("kubernetes", 400, 60, "old-id", True),
+    },
 )
 async def test_a_rejected_login_is_repeated_only_if_that_cannot_lock_the_role(
     clock, tmp_path, method, status, seconds, secret, is_repeated

@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from tests.support.tables import table
+
 ROOT = Path(__file__).parents[3]
 FINE = {"name": "idna", "version": "3.15", "vulns": []}
 WEAK = {
@@ -52,16 +54,21 @@ def output(*packages: Any) -> str:
     return json.dumps({"dependencies": packages, "fixes": []})
 
 
-@pytest.mark.parametrize(
+@table(
     ("packages", "state", "codes", "said"),
-    [
-        ([FINE], "clean", (0, 0), "none known of 1 packages"),
-        ([FINE, WEAK], "weak", (1, 1), "jinja2 2.4.1: PYSEC-2014-8 (fixed in 2.7.2)"),
-        ([UNKNOWN, WEAK], "weak", (1, 1), "jinja2 2.4.1: PYSEC-2019-217"),
-        ([FINE, UNKNOWN], "partly", (0, 1), "NOT ASKED FOR: own"),
-        ([UNKNOWN], "unasked", (0, 1), "NOT ASKED FOR"),
-        ([], "unasked", (0, 1), "NOT ASKED FOR"),
-    ],
+    {
+        "no known weakness passes": ([FINE], "clean", (0, 0), "none known of 1 packages"),
+        "one weak package fails": (
+            [FINE, WEAK],
+            "weak",
+            (1, 1),
+            "jinja2 2.4.1: PYSEC-2014-8 (fixed in 2.7.2)",
+        ),
+        "a weakness beats a gap": ([UNKNOWN, WEAK], "weak", (1, 1), "jinja2 2.4.1: PYSEC-2019-217"),
+        "a gap fails only if strict": ([FINE, UNKNOWN], "partly", (0, 1), "NOT ASKED FOR: own"),
+        "an unknown package is not clean": ([UNKNOWN], "unasked", (0, 1), "NOT ASKED FOR"),
+        "an empty audit proves nothing": ([], "unasked", (0, 1), "NOT ASKED FOR"),
+    },
 )
 def test_the_audit_output_decides_the_verdict_and_exit_code(
     tool: ModuleType, packages: list[Any], state: str, codes: tuple[int, int], said: str
@@ -145,16 +152,21 @@ def test_the_extras_are_audited(tool: ModuleType, tmp_path: Path) -> None:
     assert "--all-extras" in (tmp_path / "uv.export").read_text().split()
 
 
-@pytest.mark.parametrize(
+@table(
     ("python", "report", "codes", "said"),
-    [
-        (FINE, NPM_FINE, [0, 0], "none known of 40 npm packages"),
-        (FINE, NPM_WEAK, [1, 1], "yaml <2.8.3: Stack overflow, https://advisories.example/1"),
-        (UNKNOWN, NPM_WEAK, [1, 1], "yaml"),
-        (FINE, NPM_REFUSED, [0, 1], "NOT ASKED FOR, npm audit: 405"),
-        (FINE, [], [0, 1], "NOT ASKED FOR, npm audit"),
-        (WEAK, NPM_REFUSED, [1, 1], "jinja2"),
-    ],
+    {
+        "two clean audits pass": (FINE, NPM_FINE, [0, 0], "none known of 40 npm packages"),
+        "a weak npm package fails": (
+            FINE,
+            NPM_WEAK,
+            [1, 1],
+            "yaml <2.8.3: Stack overflow, https://advisories.example/1",
+        ),
+        "a weakness in npm outweighs a gap": (UNKNOWN, NPM_WEAK, [1, 1], "yaml"),
+        "a refusal fails if strict": (FINE, NPM_REFUSED, [0, 1], "NOT ASKED FOR, npm audit: 405"),
+        "an unreadable report proves nothing": (FINE, [], [0, 1], "NOT ASKED FOR, npm audit"),
+        "a weakness in Python outweighs a gap": (WEAK, NPM_REFUSED, [1, 1], "jinja2"),
+    },
 )
 def test_the_npm_packages_are_audited_and_the_worse_verdict_decides(
     tool, tmp_path, monkeypatch, capsys, python, report, codes, said

@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.growth.inputs.growth import find_growth, measure
+from tests.support.tables import table
 from tocsin.domain.numbers.scanner import (
     Scan,
     find_all_numbers,
@@ -161,17 +162,17 @@ def test_the_state_between_chunks_keeps_no_other_text():
         assert b"hunter" not in bytes.fromhex(state.partial) + state.line.encode()
 
 
-@pytest.mark.parametrize(
+@table(
     ("name", "low", "high", "text"),
-    [
-        ("bytes", 11_204_331, 11_900_000, "11 to 12 million"),
-        ("bytes", 11_204_331, 11_300_000, "about 11 million"),
-        ("bytes", 950_000, 1_240_000, "950,000 to 1.2 million"),
-        ("bytes", 20, 3_040_000, "20 to 3,040,000"),
-        ("paid", 280, 340, "280 to 340"),
-        ("paid", 7, 7, "7"),
-        ("duration", 2_890.2, 3_130, "48m to 52m"),
-    ],
+    {
+        "large ends share their unit": ("bytes", 11_204_331, 11_900_000, "11 to 12 million"),
+        "ends that round alike merge": ("bytes", 11_204_331, 11_300_000, "about 11 million"),
+        "only the large end gets a unit": ("bytes", 950_000, 1_240_000, "950,000 to 1.2 million"),
+        "a small end keeps both exact": ("bytes", 20, 3_040_000, "20 to 3,040,000"),
+        "small numbers stay exact": ("paid", 280, 340, "280 to 340"),
+        "equal ends are one number": ("paid", 7, 7, "7"),
+        "a duration has units of time": ("duration", 2_890.2, 3_130, "48m to 52m"),
+    },
 )
 def test_a_range_is_written_briefly(name, low, high, text):
     assert format_range(name, low, high) == text

@@ -38,6 +38,7 @@ from tests.property.schedule.cron_strategies import (
     weekdays,
 )
 from tests.support.scale import examples
+from tests.support.tables import table
 from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes
 from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
@@ -238,19 +239,22 @@ def test_agrees_with_cronsim_away_from_clock_changes(
     assert found == int(expected.timestamp())
 
 
-@pytest.mark.parametrize(
+@table(
     ("expression", "zone", "after", "theirs"),
-    [
-        # Within a repeated hour it answers with an instant that has passed.
-        ("30 2 * * *", "Europe/Berlin", "2026-10-25T01:10:00+00:00", "2026-10-25T02:30:00+02:00"),
-        # Where clocks change by half an hour it loses the first half of the hour it looks for.
-        (
+    {
+        "in a repeated hour it returns an instant that has passed": (
+            "30 2 * * *",
+            "Europe/Berlin",
+            "2026-10-25T01:10:00+00:00",
+            "2026-10-25T02:30:00+02:00",
+        ),
+        "it loses half an hour where the clocks change by that much": (
             "* 8 * * *",
             "Australia/Lord_Howe",
             "2026-04-04T12:00:00+00:00",
             "2026-04-05T08:30:00+10:30",
         ),
-    ],
+    },
 )
 def test_the_answers_of_cronsim_that_are_not_taken(
     expression: str, zone: str, after: str, theirs: str

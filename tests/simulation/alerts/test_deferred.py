@@ -8,6 +8,7 @@ from tests.simulation.alerts.deferred import DeferredJob, DeferredScenario
 from tests.simulation.alerts.runners import CommandJob, RunnerScenario
 from tests.simulation.alerts.world import World
 from tests.support.scale import seeds
+from tests.support.tables import table
 
 
 @pytest.mark.slow
@@ -45,18 +46,28 @@ def test_a_silent_run_is_reported_when_the_rule_that_hid_it_is_deleted():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
+@table(
     ("function", "fault", "behaviour", "violation"),
-    [
-        ("deferred.timeouts._heartbeat_deadline", lambda _: None, "die", "not detected"),
-        ("deferred.timeouts.waits_for_lost_worker", lambda _: False, "die", "second run"),
-        (
+    {
+        "ignored heartbeats hide a dead worker": (
+            "deferred.timeouts._heartbeat_deadline",
+            lambda _: None,
+            "die",
+            "not detected",
+        ),
+        "not waiting for a lost worker doubles the run": (
+            "deferred.timeouts.waits_for_lost_worker",
+            lambda _: False,
+            "die",
+            "second run",
+        ),
+        "an early deadline ends a healthy run": (
             "deferred.timeouts._has_passed",
             lambda at, now: at is not None and at <= now + 880_000,
             "slow",
             "healthy run declared dead",
         ),
-    ],
+    },
 )
 def test_a_fault_is_noticed(monkeypatch, function, fault, behaviour, violation):
     monkeypatch.setattr(f"tocsin.domain.{function}", fault)

@@ -5,24 +5,50 @@ import pytest
 from tests.simulation.periods.nights import ONCE
 from tests.simulation.periods.payments import TRIGGER, ask, move, once_at
 from tests.simulation.periods.site import story
+from tests.support.tables import table
 
 MONTHLY = "0 6 13 * *"
 
 
 # The story begins on Tuesday, 12 January.
-@pytest.mark.parametrize(
+@table(
     ("cron", "runs", "time", "repeated"),
-    [
-        (MONTHLY, [], "01-12T10:00", "01-13T06:00:00+00:00, which is still to run"),
-        (MONTHLY, ["01-13T06:00"], "01-14T10:00", "01-13T06:00:00+00:00, which is done"),
-        (MONTHLY, ["01-13T06:00"], "02-01T10:00", "02-13T06:00:00+00:00, which is still to run"),
-        ("0 6 * * WED", ["01-13T06:00"], "01-17T10:00", "01-13T06:00:00+00:00, which is done"),
-        ("0 6 5 * *", [], "01-12T10:00", None),  # The job is newer than this month's time.
-        ("0 6 13 7 *", [], "01-12T10:00", None),
-        ("0 6 13,28 * *", ["01-13T06:00"], "01-14T10:00", None),
-        ("0 6 13,28 * *", ["01-13T06:00"], "01-13T10:00", "01-13T06:00:00+00:00, which is done"),
-        ("0 6 * * WED,FRI", ["01-13T06:00"], "01-14T10:00", None),
-    ],
+    {
+        "the month's run is still to come": (
+            MONTHLY,
+            [],
+            "01-12T10:00",
+            "01-13T06:00:00+00:00, which is still to run",
+        ),
+        "the month's run is done": (
+            MONTHLY,
+            ["01-13T06:00"],
+            "01-14T10:00",
+            "01-13T06:00:00+00:00, which is done",
+        ),
+        "a new month has its own run": (
+            MONTHLY,
+            ["01-13T06:00"],
+            "02-01T10:00",
+            "02-13T06:00:00+00:00, which is still to run",
+        ),
+        "a weekly run stands for its week": (
+            "0 6 * * WED",
+            ["01-13T06:00"],
+            "01-17T10:00",
+            "01-13T06:00:00+00:00, which is done",
+        ),
+        "the job is newer than this month's time": ("0 6 5 * *", [], "01-12T10:00", None),
+        "a month without a run has nothing to repeat": ("0 6 13 7 *", [], "01-12T10:00", None),
+        "twice a month guards only days": ("0 6 13,28 * *", ["01-13T06:00"], "01-14T10:00", None),
+        "one of two runs is repeated on its own day": (
+            "0 6 13,28 * *",
+            ["01-13T06:00"],
+            "01-13T10:00",
+            "01-13T06:00:00+00:00, which is done",
+        ),
+        "twice a week guards only days": ("0 6 * * WED,FRI", ["01-13T06:00"], "01-14T10:00", None),
+    },
 )
 @story
 async def test_a_trigger_repeats_the_only_run_of_its_span(site, cron, runs, time, repeated):
@@ -100,12 +126,24 @@ async def test_an_edit_after_a_test_run_does_not_advise_to_skip_the_month(site):
     assert site.days("pay") == [12, 26]
 
 
-@pytest.mark.parametrize(
+@table(
     ("cron", "when_closed", "runs", "time", "repeated"),
-    [
-        ("0 6 30 * *", "next", [], "01-29T10:00", "02-02T06:00:00+00:00, which is still to run"),
-        ("0 6 1 * *", "previous", ["01-29T06:00"], "02-02T10:00", "01-29T06:00:00+00:00, which is"),
-    ],
+    {
+        "a run postponed into February is January's": (
+            "0 6 30 * *",
+            "next",
+            [],
+            "01-29T10:00",
+            "02-02T06:00:00+00:00, which is still to run",
+        ),
+        "a run brought forward into January is February's": (
+            "0 6 1 * *",
+            "previous",
+            ["01-29T06:00"],
+            "02-02T10:00",
+            "01-29T06:00:00+00:00, which is",
+        ),
+    },
 )
 @story
 async def test_a_run_that_a_calendar_moves_belongs_to_its_month(
@@ -161,21 +199,46 @@ async def test_a_repair_leaves_out_a_month_that_was_paid_early(site):
 
 
 @pytest.mark.parametrize("skip", ["skip", "mark"])
-@pytest.mark.parametrize(
+@table(
     ("before", "after", "times", "days"),
-    [
-        (MONTHLY, {"cron": "0 7 13 * *"}, ["01-13T07:00", "02-13T07:00"], ["02-13T07:00"]),
-        (MONTHLY, {"timezone": "Asia/Tokyo"}, ["01-12T21:00", "02-12T21:00"], ["02-12T21:00"]),
-        (MONTHLY, {"cron": "0 6 14 * *"}, ["01-14T06:00"], ["01-14T06:00"]),
-        ("0 6 * * *", {"cron": "0 7 * * *"}, ["01-12T07:00", "01-13T07:00"], ["01-13T07:00"]),
-        (
+    {
+        "it follows to another hour": (
+            MONTHLY,
+            {"cron": "0 7 13 * *"},
+            ["01-13T07:00", "02-13T07:00"],
+            ["02-13T07:00"],
+        ),
+        "it follows to another time zone": (
+            MONTHLY,
+            {"timezone": "Asia/Tokyo"},
+            ["01-12T21:00", "02-12T21:00"],
+            ["02-12T21:00"],
+        ),
+        "it is forgotten on another date": (
+            MONTHLY,
+            {"cron": "0 6 14 * *"},
+            ["01-14T06:00"],
+            ["01-14T06:00"],
+        ),
+        "a daily job skips only that day": (
+            "0 6 * * *",
+            {"cron": "0 7 * * *"},
+            ["01-12T07:00", "01-13T07:00"],
+            ["01-13T07:00"],
+        ),
+        "the month's other run is not skipped": (
             "0 6 13,28 * *",
             {"cron": "0 7 13,28 * *"},
             ["01-13T07:00", "01-28T07:00"],
             ["01-28T07:00"],
         ),
-        (MONTHLY, {"cron": "0 7 * * *"}, ["01-12T07:00"], ["01-12T07:00"]),
-    ],
+        "a new run on another day is not skipped": (
+            MONTHLY,
+            {"cron": "0 7 * * *"},
+            ["01-12T07:00"],
+            ["01-12T07:00"],
+        ),
+    },
 )
 @story
 async def test_a_skip_follows_its_run(site, skip, before, after, times, days):

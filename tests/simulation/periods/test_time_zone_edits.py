@@ -6,6 +6,7 @@ import pytest
 
 from tests.simulation.periods.nights import DATED, NIGHTLY, fail
 from tests.simulation.periods.site import story
+from tests.support.tables import table
 
 
 async def move(site, zone):
@@ -20,14 +21,19 @@ def billed(site):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
+@table(
     ("time", "zone", "warning", "visits"),
-    [
-        ("03:00", "America/New_York", "runs again", ["01-12T07:00", "01-13T07:00"]),
-        ("15:00", "America/New_York", None, ["01-13T07:00"]),
-        ("03:00", "Asia/Tokyo", None, ["01-12T17:00"]),
-        ("20:00", "Asia/Tokyo", "loses a run", []),
-    ],
+    {
+        "going west repeats today": (
+            "03:00",
+            "America/New_York",
+            "runs again",
+            ["01-12T07:00", "01-13T07:00"],
+        ),
+        "the western time has passed too": ("15:00", "America/New_York", None, ["01-13T07:00"]),
+        "the eastern time is still to come": ("03:00", "Asia/Tokyo", None, ["01-12T17:00"]),
+        "going east loses tomorrow": ("20:00", "Asia/Tokyo", "loses a run", []),
+    },
 )
 @story
 async def test_the_command_in_the_warning_bills_each_date_once(site, time, zone, warning, visits):

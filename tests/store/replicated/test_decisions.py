@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.store.port.replication import ReplicaInfo
 from tocsin.store.replicated.decisions import has_diverged, safe_trim_position
 
@@ -39,16 +40,21 @@ def test_most_hashes_decide_and_else_the_leaders(hashes: str, giving_way: list[i
     assert [n for n, one in enumerate(copies) if has_diverged(one, copies)] == giving_way
 
 
-@pytest.mark.parametrize(
+@table(
     ("second", "third", "roomy", "crowded"),
-    [
-        ({}, {}, 10, 20),
-        ({}, {"role": "silent"}, 20, 20),
-        ({}, {"role": "stopped"}, 10, 20),
-        ({}, {"role": "restoring", "position": 0}, 0, 20),
-        ({"role": "silent"}, {"role": "silent"}, 20, 30),
-        ({"problem": "the disk is full"}, {"role": "silent"}, 20, 30),
-    ],
+    {
+        "only a full log leaves the slowest behind": ({}, {}, 10, 20),
+        "a silent copy is not waited for": ({}, {"role": "silent"}, 20, 20),
+        "a stopped copy may come back": ({}, {"role": "stopped"}, 10, 20),
+        "a restoring copy needs the whole log": ({}, {"role": "restoring", "position": 0}, 0, 20),
+        "a majority is awaited if there is room": ({"role": "silent"}, {"role": "silent"}, 20, 30),
+        "a full log skips a faulty copy": (
+            {"problem": "the disk is full"},
+            {"role": "silent"},
+            20,
+            30,
+        ),
+    },
 )
 def test_the_log_is_kept_for_the_slowest_living_copy_while_there_is_room(
     second: dict[str, Any], third: dict[str, Any], roomy: int, crowded: int

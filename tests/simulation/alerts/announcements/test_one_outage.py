@@ -9,6 +9,7 @@ from tests.simulation.alerts.announcements.outages import advance, fail_at, refu
 from tests.simulation.alerts.announcements.pager import add_pager
 from tests.support.stories.clock import HOUR, MINUTE
 from tests.support.stories.installation import STORES, simulate_with_email
+from tests.support.tables import table
 
 pytestmark = pytest.mark.slow
 
@@ -79,9 +80,14 @@ def test_a_second_outage_pages_although_a_nightly_job_keeps_the_first_open(healt
     simulate_with_email(story, store)
 
 
-@pytest.mark.parametrize(
+@table(
     ("first", "second", "minutes", "incidents"),
-    [(500, 503, 4, 1), (500, 503, 60, 2), (502, 504, 60, 1), (500, 500, 355, 1)],
+    {
+        "within five minutes any status joins": (500, 503, 4, 1),
+        "later another status is another outage": (500, 503, 60, 2),
+        "gateway errors count as one status": (502, 504, 60, 1),
+        "the same status joins for six hours": (500, 500, 355, 1),
+    },
 )
 def test_a_later_failure_needs_the_same_status(first, second, minutes, incidents):
     async def story(site):

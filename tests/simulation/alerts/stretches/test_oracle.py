@@ -18,6 +18,7 @@ from tests.simulation.alerts.stretches.record import (
     Subject,
 )
 from tests.support.stories.clock import DAY, HOUR, MINUTE
+from tests.support.tables import table
 
 RESULTS = {".": Result.SUCCEEDED, "F": Result.FAILED, "M": Result.MISSED, "x": Result.LOST}
 
@@ -54,19 +55,34 @@ def page(minute, *names, key="a", **fields):
 FIRST = alert(120, "job-1")
 
 
-@pytest.mark.parametrize(
+@table(
     ("results", "earlier", "needed", "kind"),
-    [
-        ({JOB: ".F"}, [], FIRST, "job"),
-        ({JOB: ".FFFFF", OTHER: "..F"}, [FIRST], alert(300, "job-2"), "job"),
-        ({POLL: "F"}, [], alert(60, "job-1"), "job"),
-        ({POLL: ".FF"}, [], alert(181, "job-1"), "second-chance"),
-        ({MONITOR: ".M"}, [], alert(124, "job-1"), "monitor"),
-        ({MONITOR: ".x.x"}, [], alert(304, "job-1"), "lost-run"),
-        ({CALL: "F"}, [], alert(60, "job-1"), "one-off"),
-        ({JOB: ".F", CHILD: " "}, [FIRST], alert(305, "job-2"), "child-waits"),
-        ({POLL: ".F", CHILD: " "}, [], alert(185, "job-2"), "chain-unheard"),
-    ],
+    {
+        "a failure needs an alert": ({JOB: ".F"}, [], FIRST, "job"),
+        "a second job needs its own alert": (
+            {JOB: ".FFFFF", OTHER: "..F"},
+            [FIRST],
+            alert(300, "job-2"),
+            "job",
+        ),
+        "a new job has no second chance": ({POLL: "F"}, [], alert(60, "job-1"), "job"),
+        "a second failure is announced": ({POLL: ".FF"}, [], alert(181, "job-1"), "second-chance"),
+        "a missed report needs an alert": ({MONITOR: ".M"}, [], alert(124, "job-1"), "monitor"),
+        "a second lost run is announced": ({MONITOR: ".x.x"}, [], alert(304, "job-1"), "lost-run"),
+        "a failed one-off call needs an alert": ({CALL: "F"}, [], alert(60, "job-1"), "one-off"),
+        "a child that outwaits its parent's recovery needs an alert": (
+            {JOB: ".F", CHILD: " "},
+            [FIRST],
+            alert(305, "job-2"),
+            "child-waits",
+        ),
+        "a child that waits for a forgiven parent needs an alert": (
+            {POLL: ".F", CHILD: " "},
+            [],
+            alert(185, "job-2"),
+            "chain-unheard",
+        ),
+    },
 )
 def test_a_message_that_is_missing_late_or_a_summary_is_found(results, earlier, needed, kind):
     assert list_found(results, [*earlier, needed]) == []
@@ -117,14 +133,34 @@ def test_a_healthy_job_may_not_be_called_down():
     assert list_found({JOB: ""}, [FIRST]) == ["false-name"]
 
 
-@pytest.mark.parametrize(
+@table(
     ("title", "text", "down", "recovered"),
-    [
-        ("Late: job-2", "Late since Tue 02:15. waiting for job-1", {"job-2"}, set()),
-        ("Failed: job-1 and 1 more", "job-1, job-2: failed Tue 02:15", {"job-1", "job-2"}, set()),
-        ("Recovered: job-1; 1 still down", "job-2: failed Tue 02:15", {"job-2"}, {"job-1"}),
-        ("Failed and recovered: job-1; 1 still down", "", set(), {"job-1"}),
-    ],
+    {
+        "an awaited parent is not counted as down": (
+            "Late: job-2",
+            "Late since Tue 02:15. waiting for job-1",
+            {"job-2"},
+            set(),
+        ),
+        "the text names those that the title counts": (
+            "Failed: job-1 and 1 more",
+            "job-1, job-2: failed Tue 02:15",
+            {"job-1", "job-2"},
+            set(),
+        ),
+        "a recovery lists who is still down": (
+            "Recovered: job-1; 1 still down",
+            "job-2: failed Tue 02:15",
+            {"job-2"},
+            {"job-1"},
+        ),
+        "what has failed and recovered is not down": (
+            "Failed and recovered: job-1; 1 still down",
+            "",
+            set(),
+            {"job-1"},
+        ),
+    },
 )
 def test_an_email_names_its_subjects(title, text, down, recovered):
     message = read_email("team", 0, title, text)
