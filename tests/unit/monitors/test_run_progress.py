@@ -4,9 +4,9 @@ from itertools import permutations
 
 import pytest
 
-from tests.support.build import NOW
+from tests.support.build import HOUR, MINUTE, NOW, every
 from tests.support.fields import assert_fields
-from tests.support.monitors.monitors import monitor
+from tests.support.monitors.monitors import Watching, monitor
 from tests.support.monitors.states import minute, monitor_state, open_run, sent
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.pauses_and_edits import initial_state
@@ -82,3 +82,21 @@ def test_the_oldest_early_parts_are_dropped_beyond_two_thousand_ids(children, ke
     )
     assert list(after.early_parts) == kept
     assert not is_complete
+
+
+@pytest.mark.parametrize(
+    ("succeeded", "health"),
+    [
+        pytest.param(5, "down", id="it was alive after the other run's success"),
+        pytest.param(25, "up", id="a success after its last heartbeat makes up for it"),
+    ],
+)
+def test_a_run_whose_heartbeats_stop_alerts_unless_a_later_one_succeeds(succeeded, health):
+    watching = Watching(every(HOUR)).start(NOW, "a")
+    for at in range(NOW + MINUTE, NOW + 40 * MINUTE, MINUTE):
+        if at <= minute(20):
+            watching.beat(at, "a")
+        if at == minute(succeeded):
+            watching.start(at, "b").succeed(at + 1, "b")
+        watching.look(at + 2)
+    assert watching.health == health

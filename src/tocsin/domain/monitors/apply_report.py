@@ -169,7 +169,7 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
         return _mark_alive(monitor, state, after, at)
     overrun = run.expired and run_time_limit(spec, run) <= at
     seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun, awaits_retry=False)
-    after = replace_run(after, run, seen)
+    after = replace_run(after, run, replace(seen, is_overtaken=False))
     stale = any(run.expired and (stale_at(spec, run) or 0) >= state.since for run in after.runs)
     if run.expired and not stale and state.trouble in {AlertType.STALE, AlertType.SILENT}:
         return _mark_recovered(monitor, state, after, at)

@@ -151,7 +151,7 @@ class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_K
     usual_limit: Millis | None = None
     """How long the run may take, judging by the monitor's earlier successes."""
     is_overtaken: bool = False
-    """Whether a run that started later has succeeded since this one's last log."""
+    """Whether a run that started later has succeeded since this one's last log or heartbeat."""
 
     @property
     def last_start(self) -> Millis:
