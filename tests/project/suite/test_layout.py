@@ -1,5 +1,6 @@
 """A test's path is its kind, then its subject, and shared code is in no test file."""
 
+import ast
 import re
 from pathlib import Path
 
@@ -41,3 +42,29 @@ def test_no_file_imports_from_a_test_file():
         if re.search(r"\btest_\w", statement)
     ]
     assert imports == []
+
+
+def list_unnamed_rows(source):
+    """Yield the lines of the rows without an id in the tables with four or more columns."""
+    tree = ast.parse(source)
+    values = {
+        ast.unparse(one.targets[0]): one.value for one in tree.body if type(one) is ast.Assign
+    }
+    for call in ast.walk(tree):
+        match call:
+            case ast.Call(ast.Attribute(attr="parametrize"), [ast.Tuple(columns), rows], []):
+                rows = values.get(getattr(rows, "id", ""), rows)
+                for row in getattr(rows, "elts", ()) if len(columns) >= 4 else ():
+                    if "id=" not in ast.unparse(row):
+                        yield row.lineno
+
+
+def test_each_row_of_a_wide_table_has_a_name():
+    example = "x.parametrize(('a', 'b', 'c', 'd'), [\n(1, 2, 3, 4),\nparam(1, 2, 3, 4, id='a')])"
+    assert list(list_unnamed_rows(example)) == [2]
+    unnamed = [
+        f"{path.relative_to(TESTS)}:{line}"
+        for path in TESTS.rglob("test_*.py")
+        for line in list_unnamed_rows(path.read_text())
+    ]
+    assert unnamed == []
