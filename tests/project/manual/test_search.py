@@ -38,6 +38,11 @@ FIRST_RESULTS = {
     "shut down cleanly": "docs/operations/deployment.md#give-a-node-time-to-stop",
     "TOCSIN_MAX_MONITORS": "docs/operations/configuration.md#limits",
 }
+AMONG_THREE = {
+    "change a job's timeout": "docs/usage/http-jobs.md#change-the-timeout",
+    "status page": "docs/monitoring/status-page.md",
+    "run a job again": "docs/usage/run-again.md",
+}
 OTHER_QUERIES = ["zzzzqq (", "how do I", "retrying zzzzqq"]
 
 
@@ -48,7 +53,8 @@ def sections():
 
 @pytest.fixture(scope="module")
 def results(sections):
-    queries = [*(row["question"] for row in QUESTIONS), *FIRST_RESULTS, *OTHER_QUERIES]
+    queries = [*(row["question"] for row in QUESTIONS), *FIRST_RESULTS, *AMONG_THREE]
+    queries += OTHER_QUERIES
     given = orjson.dumps({"sections": sections, "queries": queries})
     return json.loads(
         subprocess.check_output(["node", HERE / "search.mjs"], input=given, cwd=ui.UI)
@@ -73,6 +79,11 @@ def test_questions_find_their_answer_among_three_results(results, group, minimum
 def test_topics_names_and_unfinished_or_misspelt_words_lead_to_their_section(results):
     for query, url in FIRST_RESULTS.items():
         assert results[query][0]["url"].startswith(url), query
+
+
+@pytest.mark.parametrize("query", AMONG_THREE)
+def test_a_common_task_is_among_the_first_three_results(results, query):
+    assert AMONG_THREE[query] in [result["url"] for result in results[query][:3]]
 
 
 def test_keywords_belong_to_existing_sections(sections):
