@@ -51,7 +51,7 @@ def test_a_job_is_deleted_by_keys_and_the_focus_comes_back(
     expect(button).to_be_focused()
     page.keyboard.press("Enter")
     expect(menu).to_be_visible()
-    expect(menu.locator("[data-autofocus]")).to_be_focused()
+    expect(menu).to_be_focused()
     # The last entry, from the first one backwards.
     page.keyboard.press("ArrowDown")
     page.keyboard.press("ArrowUp")

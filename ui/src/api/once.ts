@@ -17,12 +17,13 @@ export async function fetchOnce(request: Request): Promise<Response> {
   if (request.method === "GET" || /:preview\b/.test(request.url)) return earlyFetch(request);
   click.hasActed = true;
   const { method, url, headers, signal } = request;
-  const key = [method, url, headers.get("Tocsin-Namespace"), await request.clone().text()].join();
+  const body = (await request.clone().text()) || null;
+  const key = [method, url, headers.get("Tocsin-Namespace"), body].join();
   signal.throwIfAborted();
   let response = pending.get(key);
   if (!response) {
     // Whoever stops waiting must not take the response from the others.
-    response = earlyFetch(new Request(request, { signal: null })).finally(() =>
+    response = earlyFetch(new Request(request, { body, signal: null })).finally(() =>
       pending.delete(key),
     );
     pending.set(key, response);
