@@ -69,7 +69,8 @@ def load_rehearsal_jobs(
                 "--prune needs to know whose files these are: --owner, or `owner: NAME`"
             )
         return _compare_with_server(desired, server, prune=prune)
-    # Files have no creation times, so both sides use the same instant.
+    # Files have no creation times, so both sides use the same instant. An `every` without an anchor
+    # therefore counts from 1970, and its times can differ from those on the server.
     baseline = read_desired_state([against], None, variables, with_scripts=False)
     calendars = read_calendars(baseline)
     old = {

@@ -105,6 +105,7 @@ def find_operation(
     """Return the operation that a request calls.
 
     With a credential, any host may be a private endpoint of AWS. A function URL may be public.
+    A function behind a custom domain is not recognized, so its job must set its own timeout.
     """
     if _FUNCTION_URL.match(url):  # It has no asynchronous invocation.
         return _OPERATIONS["Invoke.RequestResponse"]

@@ -114,6 +114,8 @@ def _match_runs_to_report(spec: MonitorSpec, state: MonitorState, report: Report
     if is_delayed(report):
         runs = [run for run in runs if run.started_at <= report.happened_at]
     may_overlap = spec.longest_run is not None and len(runs) > 1
+    # Which start the result belongs to is a guess. Unless the duration fits the newest, it ends
+    # them all, so the death of one of two overlapping runs may raise no alert.
     if may_overlap and not _has_usual_duration(spec, state, runs[-1], report):
         return runs
     # The result belongs to the newest run, and also ends those that have expired. An earlier run

@@ -11,6 +11,9 @@ tries the rule on generated years.
 An empty run must not become the standard while there is no range yet. A fall of over 99 % therefore
 warns in the learning week too. A zero may be the first weekend, so it passes, but an empty day
 counts only for its own weekday, and only if that weekday is empty again.
+
+The rule misses a slow decline, and can learn runs that are broken from the start as normal. It
+warns falsely when a counter starts again, and often for very small numbers. Use ``expect`` there.
 """
 
 from enum import StrEnum

@@ -313,7 +313,10 @@ def _check_standby(reader: PeriodReader, need: Need, parent: LinkedParent) -> Ch
 
 
 def _find_miss_deadline(reader: PeriodReader, parent: LinkedParent, need: Need) -> Millis | None:
-    """Return when a monitor's run counts as missed; ``None`` while the monitor cannot tell."""
+    """Return when a monitor's run counts as missed; ``None`` while the monitor cannot tell.
+
+    Unlike the monitor's own alert, this does not wait for a queue of reports that cannot be read.
+    """
     monitor, state = parent.subject, parent.state
     if not isinstance(monitor, Monitor) or state is None or state.health is Health.PAUSED:
         return None

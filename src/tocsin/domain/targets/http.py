@@ -238,6 +238,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
         """Whether to retry; a Lambda function's exception, sent as a 200, counts as status 500."""
         if (operation := self.aws_operation) is not None:
             code = (attempt.details or {}).get("error_code")
+            # AWS may still be working, so only a job that sets its own `retry.on` calls again.
             if code == STILL_RUNNING and policy.on == RetryPolicy().on:
                 return False
             if operation.is_temporary(code) and policy.retries(ErrorKind.HTTP_STATUS, 503):

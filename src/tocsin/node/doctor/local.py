@@ -29,7 +29,10 @@ from tocsin.store.sqlite import SqliteStore
 
 
 def examine(settings: Settings, *, send_test: bool) -> Mapping[str, CheckResult]:
-    """Run the checks of a node in this process, and add those of its settings."""
+    """Run the checks of a node in this process, and add those of its settings.
+
+    This process logs in to Vault by itself, which uses up a secret ID that is valid only once.
+    """
     logging = structlog.get_config()
     # The findings say the same, and standard output may be JSON.
     structlog.configure(logger_factory=structlog.ReturnLoggerFactory())

@@ -2,6 +2,9 @@
 
 Followers forward writes to the leader with the caller's credentials and address. They serve a read
 locally once they have applied everything that the leader had committed when the read arrived.
+
+A ping is sent again if the leader fails before it responds, so a failover may store it twice.
+Requests that wait for an election retry independently, and may reach the leader in any order.
 """
 
 import asyncio

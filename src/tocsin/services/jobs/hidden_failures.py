@@ -99,6 +99,7 @@ def _describe_script(code: Sequence[str]) -> str | None:
     if errexit is not None and errexit <= work:
         return None
     is_last = errexit == len(code) - 1 and _OPTIONS.fullmatch(code[-1])
+    # A script with `exit` or `trap` is assumed to handle its failures, and needs no -e.
     if not is_last and any(map(_HANDLES_FAILURES.search, code)):
         return None
     if errexit is not None:

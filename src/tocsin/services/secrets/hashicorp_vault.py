@@ -192,6 +192,7 @@ class VaultReader(SecretReader):
         reason = f"Vault rejected the {self._method} login: {cause}"
         if self._method == "approle" and isinstance(error, InvalidRequest):
             # Five of these lock the role for 15 minutes, for all nodes and all other clients.
+            # Each process tries once, so five that share an invalid ID still lock it.
             remedy = "restart with a valid one" if self._secret else f"replace {self._secret_file}"
             return _Rejection(secret, f"{reason}; this secret ID is not tried again: {remedy}", inf)
         pause = REJECTION_PAUSE[self._method]

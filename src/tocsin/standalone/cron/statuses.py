@@ -4,6 +4,9 @@
 succeeds or fails, a test is true or false, and a lock is free or taken. ``dump | gzip`` has a path
 on which ``dump`` fails and the line exits with 0, so its status 0 proves nothing. ``[ -f x ] &&
 work`` has a path on which nothing fails and the line exits with 1, so it has a guard.
+
+Scripts and the commands given to ``ssh``, ``fish`` or ``csh`` are not read. If one of them hides a
+failure, its status 0 counts as a success.
 """
 
 from __future__ import annotations

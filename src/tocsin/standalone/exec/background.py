@@ -4,7 +4,8 @@ Without it, a result that missed an outage of the server would wait for the next
 monitor would alert meanwhile. It is a new program rather than a fork, so it shares no lock, pipe or
 command line with the job.
 
-There is at most one for each user, server, namespace and key.
+There is at most one for each user, server, namespace and key. It ends with the systemd service or
+container that started it, or at a reboot. The reports then wait for the next run.
 """
 # pathlib is slow to import
 

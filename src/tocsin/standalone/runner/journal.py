@@ -4,6 +4,9 @@ The journal is one file of fixed size that is overwritten in place, so runs star
 saved while the disk is full. Each run has a slot. The process that supervises a run holds a lock
 on its slot, which the kernel releases when that process ends.
 
+Btrfs and ZFS need free space even to overwrite. When such a disk is full, new runs may therefore
+fail, because no command starts without its record.
+
 Supervisors outlive upgrades of the runner, so the layout must stay compatible.
 """
 
@@ -85,7 +88,10 @@ class Journal:
         fcntl.lockf(self.descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, _SIZE)
         file = os.fstat(self.descriptor)
         self.instance = f"{self.boot_id[:18]}-{file.st_dev:x}-{file.st_ino:x}"
-        """Identifies the lock just taken. No copy of the host or of the directory has the same."""
+        """Identifies the lock just taken. No copy of the host or of the directory has the same.
+
+        The exception is a virtual machine that is cloned with its memory, until it reboots.
+        """
         self.process = os.urandom(8).hex()
         self.stopped_process = ""
         """The last ``process`` that called ``record_stop``."""

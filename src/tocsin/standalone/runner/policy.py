@@ -107,6 +107,8 @@ class Policy:
         """``script_env`` is to the scripts of jobs what ``env`` is to a named command."""
         self.files = files
         self.free_form = free_form
+        # Python would hold back output to a pipe. Unbuffered, it prints many short lines far more
+        # slowly, so a job can turn this off with an empty value.
         env = {"PATH": DEFAULT_PATH, "PYTHONUNBUFFERED": "1", **(script_env or {})}
         path = ":".join(dict.fromkeys((*env["PATH"].split(":"), *_STANDARD_FOLDERS)))
         self._script_env = {**env, "PATH": path}

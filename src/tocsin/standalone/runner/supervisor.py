@@ -230,7 +230,10 @@ class Supervisor:
         return grant.assignment
 
     def _await_fire_time(self, grant: StartGrant) -> bool:
-        """Wait for this host's clock; return false if the run must be requested again first."""
+        """Wait for this host's clock; return false if the run must be requested again first.
+
+        Otherwise ``date`` in a job at midnight would give the previous day on a host that lags.
+        """
         fire_time = grant.assignment.get("not_before_ms", 0)
         ask_at = time.monotonic() + RETAKE_INTERVAL
         while (left := clock.seconds_until(fire_time)) > 0:

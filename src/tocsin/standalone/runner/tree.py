@@ -141,6 +141,8 @@ class ProcessTree:
 
         Such a process is unfinished work, as after ``upload &``. One that has left the session is
         a daemon that means to stay, such as the database of ``pg_ctl start`` or ``gpg-agent``.
+        A daemon keeps the open files that it has inherited from the script, and so the lock of a
+        ``flock`` without ``--close``.
         """
         work = signal_descendants(session=self.pid)
         if daemons := [process for process in signal_descendants() if process not in work]:
@@ -191,6 +193,7 @@ class ProcessTree:
             while (ended := os.wait4(-1, os.WNOHANG))[0]:
                 pid, status, usage = ended
                 self._cpu_seconds += usage.ru_utime + usage.ru_stime
+                # The kernel reports the peak of the largest single process, and no total.
                 self._peak_memory = max(self._peak_memory, usage.ru_maxrss * 1_024)
                 if pid == self.pid and self._status is None:
                     self._status = status

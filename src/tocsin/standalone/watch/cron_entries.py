@@ -81,6 +81,7 @@ class CronEntries:
                 self.problems.append(f"{name}: {IGNORED_NAME}")
 
     def _convert(self, lines: Sequence[tuple[HostCrontab, CronLine]]) -> Iterator[Entry]:
+        # Cron keeps its old zone until it restarts, so after a change its runs can count as missed.
         keys, zone = assign_keys([line for _, line in lines], self._keys), system_timezone()
         for key, (crontab, line) in zip(keys, lines):
             fields: dict[str, Any] = {"max_duration": find_run_limit(line)}

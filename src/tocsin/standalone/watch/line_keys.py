@@ -43,6 +43,8 @@ def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[
 
     A deployment may change a line's arguments, schedule or position, and must not change its key.
     Another job must never inherit a key, because its successes would hide that the first is gone.
+    So a line gets a new key if its user, program, subcommand or image changes, or if its arguments
+    change and its comment is replaced at the same time.
     """
     jobs = list(map(find_line_job, lines))
     wanted = [

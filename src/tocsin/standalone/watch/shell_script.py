@@ -6,6 +6,10 @@ no key, contains no command, and waits in the journal while the watcher is stopp
 
 Output does not go into the journal, which other users may read and a syslog daemon may forward.
 It goes into a file that only the job's user and root can read.
+
+The script runs in ``/bin/sh``. Debian's drops variables whose names are invalid in a shell, such as
+``my.option``, so the job lacks them even if its own shell is bash. The script passes signals on to
+the job, but cannot do that for KILL.
 """
 
 from __future__ import annotations

@@ -132,7 +132,11 @@ class Lease(Struct, frozen=True):
 
 
 def translate_schedule(expression: str, timezone: str) -> dict[str, str]:
-    """Return a schedule that expects only runs which Kubernetes starts."""
+    """Return a schedule that expects only runs which Kubernetes starts.
+
+    Where the clocks change at midnight, Kubernetes can also lose a later run of that day. That run
+    is still expected, and alerts as missed.
+    """
     schedule = convert_go_cron(expression, timezone)
     if "cron" in schedule and schedule["timezone"] not in {"UTC", "Etc/UTC"}:
         # With seconds, a monitor expects no run at a time that the clocks skip, as in Kubernetes.

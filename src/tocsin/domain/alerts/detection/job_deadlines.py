@@ -92,6 +92,7 @@ class TimeBudget:
         """Return the deadline of an unfinished run. ``attempt`` is the one that a worker has."""
         running = run.state is State.CLAIMED
         has_begun = running or run.queued or run.attempts
+        # `Retry-After` does not move `due`, so a target that delays a retry for too long alerts.
         start = max(run.due, self.queue_moved_at, self.turn_at)
         if running and self.spec and (allowed := _find_untimed_allowance(self.spec)):
             # No timeout ends this attempt if it hangs, so no further one gets its turn.

@@ -1,6 +1,6 @@
 """The outbox entries that send the output of runs to channels (``notify_output``).
 
-Every write holds the incident lock.
+Output is no alert, so silences do not hold it back. Every write holds the incident lock.
 """
 
 from collections import defaultdict
