@@ -68,10 +68,10 @@ def create_resources(node, receiver):
 
 
 def pages(references: dict[str, list[str]]) -> Iterator[str]:
-    """The UI's routes. Those with a parameter are filled in with the resources of their kind."""
+    """The UI's routes, except redirects. A parameter is filled in with each such resource."""
     routes = "".join(path.read_text() for path in (ROOT / "ui/src").rglob("routes.ts*"))
     yield "/"
-    for route in re.findall(r'path: "(?!sign-in)(\w[^"]*)"', routes):
+    for route in re.findall(r'path: "(?!sign-in|\w+/-/)(\w[^"]*)"', routes):
         names = references.get(route.split("/")[0], []) if ":" in route else [""]
         for name in names[:1] if route.endswith("/edit") else names:
             yield "/" + re.sub(r":\w+", name, route)
@@ -95,7 +95,7 @@ class Explorer:
 
     def _withhold_changes(self, intercepted) -> None:
         method, path = intercepted.request.method, urlsplit(intercepted.request.url).path
-        if method != "GET":
+        if method != "GET" and not re.search(r":preview|dry_run=true", intercepted.request.url):
             route = next(
                 route
                 for route in self._routes

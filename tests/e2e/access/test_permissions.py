@@ -46,4 +46,4 @@ def test_controls_follow_the_permissions_of_their_routes(visit, node, receiver):
             if allowed != (control in available):
                 wrong.append((limits, control, "missing" if allowed else "offered"))
         limited.page.close()
-    assert wrong == []
+    assert not wrong, "\n".join(map(str, wrong))

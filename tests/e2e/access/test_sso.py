@@ -100,7 +100,7 @@ def test_a_person_signs_in_and_adds_an_external_secret(
     page.get_by_role("button", name="New secret").click()
     form = page.get_by_role("dialog")
     form.get_by_label("Name").fill("TOKEN")
-    form.get_by_role("switch").press("Space")
+    form.get_by_role("switch", name="Read from Vault").press("Space")
     form.get_by_label("Source").fill(f"file:{tmp_path}/token")
     form.get_by_role("button", name="Create secret").click()
     expect(page.get_by_role("row", name="TOKEN")).to_contain_text(f"file:{tmp_path}/token")

@@ -55,11 +55,15 @@ def test_a_new_job_calls_a_slow_target_once_and_asks_which_runs_matter(visit, no
 
 def test_the_servers_warning_about_starting_pasted_jobs_is_shown(visit, receiver):
     page = paste(visit(), f"0 0 29 2 * curl -fsS {receiver.url('/warned.php')}")
-    # An unknown field gets a warning, and the page sends none.
-    page.route("**/resume", lambda route: route.continue_(post_data={"priority": 1}))
+
+    def add_warning(route):
+        [item] = route.fetch().json()["items"]
+        route.fulfill(json={"items": [item | {"warnings": ["it has no runner"]}]})
+
+    page.route("**/jobs:resume", add_warning)
     click(page, "Apply 1 change")
     click(page, "It has stopped: start 1 job")
-    expect(page.get_by_role("alert").filter(has_text="Warning")).to_contain_text('"priority"')
+    expect(page.get_by_role("alert").filter(has_text="Warning")).to_contain_text("no runner")
 
 
 @pytest.mark.needs("curl")

@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.explorer import WITHHELD, Explorer, create_resources, pages
+from tests.support.scale import sampled
 
 CLICK = """(control, detail) => control.isConnected && control.dispatchEvent(
   new MouseEvent('click', {bubbles: true, cancelable: true, detail}))"""
@@ -31,10 +32,15 @@ class Impatient(Explorer):
 
 
 @pytest.mark.slow
-def test_two_clicks_send_one_change_and_its_failure_is_shown(visit, node, receiver):
-    resources = create_resources(node, receiver)
+@pytest.mark.parametrize(
+    "part", sampled(["a job and the keys", "the others"], "a job and the keys")
+)
+def test_two_clicks_send_one_change_and_its_failure_is_shown(visit, node, receiver, part):
+    every = set(pages(create_resources(node, receiver)))
+    sample = every & {"/jobs/failing", "/keys"}
+    paths = every - sample if part == "the others" else sample
     user, wrong, used = Impatient(visit()), [], 0
-    for control in sorted(found for path in pages(resources) for found in user.available(path)):
+    for control in sorted(found for path in paths for found in user.available(path)):
         for user.is_slow in (False, True):
             user.page.get_by_label("Dismiss").evaluate_all("all => all.map(x => x.click())")
             expect(user.page.locator(".toasts [role=alert]")).to_have_count(0)
@@ -48,8 +54,8 @@ def test_two_clicks_send_one_change_and_its_failure_is_shown(visit, node, receiv
                 expect(said.first).to_be_attached(timeout=5_000)
             except AssertionError:
                 wrong.append((control, "fails silently"))
-    assert wrong == []
-    assert used > 100
+    assert not wrong, "\n".join(map(str, wrong))
+    assert used > (10 if paths == sample else 90)
 
 
 def test_a_double_click_rotates_a_key_once(visit, node):
