@@ -261,6 +261,9 @@ async def test_a_plain_trigger_names_the_children_that_it_does_not_start(
     fleet.scripts["dump"] = lambda _: "file=/now"
     warning = (await fleet.post("jobs/dump/trigger", body)).headers.get("tocsin-warning", "")
     assert ("this run does not start verify; to run the whole chain" in warning) is is_named
+    if is_named:
+        assert (f"--for {body.get('fire_time')}" in warning) is ("fire_time" in body)
+        assert ("--for" in warning) is ("fire_time" in body)
     assert ("verify@a" not in await fleet.settle()) is is_named
 
 

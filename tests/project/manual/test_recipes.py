@@ -104,8 +104,8 @@ class TestGitHub:
             sandbox.shell(command)
         assert github.runs == 1
 
-    @pytest.mark.parametrize("status", [500, None])
-    def test_at_most_once_keeps_the_workflow_from_running_thrice(self, sandbox, github, status):
+    @pytest.mark.parametrize(("status", "by_default"), [(500, 4), (None, 1)])
+    def test_at_most_once_starts_the_workflow_only_once(self, sandbox, github, status, by_default):
         github.status = status
         sandbox.shell("tocsin jobs update start-nightly --timeout 2s")
         assert ended(sandbox.node, trigger(sandbox.node, "start-nightly"))["state"] == "failed"
@@ -113,8 +113,10 @@ class TestGitHub:
         wait_until(lambda: sandbox.node.get("/incidents")["items"], "the incident")
         defaults = {"delivery": None, "retry": None}
         sandbox.request("PATCH", "/jobs/start-nightly", defaults)
+        without_delays = sandbox.node.get("/jobs/start-nightly")["retry"] | {"initial": "10ms"}
+        sandbox.request("PATCH", "/jobs/start-nightly", {"retry": without_delays})
         ended(sandbox.node, trigger(sandbox.node, "start-nightly"))
-        assert github.runs == 1 + 3
+        assert github.runs == 1 + by_default
 
     @pytest.mark.needs("curl")
     @pytest.mark.usefixtures("github")

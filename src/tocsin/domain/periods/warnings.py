@@ -241,14 +241,16 @@ def warn_of_hosts_left_out(reader: PeriodReader, entries: Sequence[Entry]) -> li
     ]
 
 
-def warn_of_unstarted_children(job: Job, children: Sequence[Job]) -> list[str]:
+def warn_of_unstarted_children(job: Job, run: Execution, children: Sequence[Job]) -> list[str]:
     """Warn that a trigger does not start some of the jobs that run after the triggered one."""
     if not (names := sorted(child.name for child in children)):
         return []
     warning = f"this run does not start {list_names(names[:5], len(names[5:]))}"
     if job.spec.schedule.is_on_demand and not any(map(is_started_by_first_parent, children)):
         return [warning]
-    return [f"{warning}; to run the whole chain, use `tocsin jobs trigger {job.name} --downstream`"]
+    date = "" if run.original_fire_time is None else f" --for {_format(job, run.logical_time)}"
+    command = f"tocsin jobs trigger {job.name}{date} --downstream"
+    return [f"{warning}; to run the whole chain, use `{command}`"]
 
 
 def warn_of_uncertain(count: int) -> list[str]:

@@ -123,7 +123,8 @@ class TriggerService(RunRequestService):
             and child.status in CAN_RUN
             and self._scope.can_see(child)
         ]
-        return replace(stored, warnings=[*warnings, *warn_of_unstarted_children(job, unstarted)])
+        warnings = [*warnings, *warn_of_unstarted_children(job, execution, unstarted)]
+        return replace(stored, warnings=warnings)
 
 
 class _Placed(NamedTuple):
