@@ -80,6 +80,9 @@ class Operations:
             await self._prepare_demo()
         if path == f"{API}/sessions:end":
             return path, {"user": await self.create(f"{API}/people/{{ref}}", path, name)}
+        if path == f"{JOBS}:update":  # A patch is checked against the job that it changes.
+            await self.api.create(name=name)
+            return path, self.example(method, path, name) | {"jobs": [name]}
         url = path
         if found := re.match(r"(.*?)/\{\w+\}", path):
             url = path.replace(found[0], f"{found[1]}/{await self.create(found[0], path, name)}")

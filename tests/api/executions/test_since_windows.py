@@ -265,7 +265,8 @@ async def test_no_instant_is_left_out(api, seed):
     await receiver.trigger()
     last = api.clock.now
     api.clock.now += HOUR  # Past any backoff.
-    for _ in range(60):  # A claim that only supersedes a run starts none, although more follow.
+    # A claim that only supersedes a run starts none, although more follow.
+    for _ in range(1 + len((await api.get(EXECUTIONS, state="pending", limit=1_000))["items"])):
         await receiver.start()
         while receiver.running:
             await receiver.finish()
@@ -312,7 +313,7 @@ async def test_a_window_begins_at_the_newest_period_that_has_been_done_or_uncert
     }
     await api.create(name="job", **WINDOWED | policies)
     receiver, newest, compared = Receiver(api), NOW, 0
-    for _ in range(scaled(40)):
+    for _ in range(scaled(50)):
         api.clock.now += rng.choice([MINUTE, HOUR - api.clock.now % HOUR])
         await make_trouble(receiver, rng, reruns=reruns)
         known = len(receiver.running)
