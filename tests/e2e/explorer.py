@@ -83,6 +83,7 @@ class Explorer:
     def __init__(self, look: Visit) -> None:
         self.look, self.page = look, look.page
         self.required: list[RoutePermission] = []
+        self.sent: list[str] = []
         self._routes = create_api(Mock(version="0", ui=None, demo=False, compat=None)).routes
         look.stop_time()
         self.page.add_init_script(
@@ -104,6 +105,7 @@ class Explorer:
             permission = get_route_permission(route.endpoint)
             if permission.action is not Action.READ:
                 self.required.append(permission)
+                self.sent.append(f"{method} {path}")
                 intercepted.fulfill(status=409, json={"detail": WITHHELD})
                 return
         intercepted.fallback()
@@ -160,6 +162,7 @@ class Explorer:
         # The previous control may still navigate.
         wait_until(lambda: button in self.open(path).locator(CONTROLS).evaluate_all(LABELS), button)
         self.required.clear()
+        self.sent.clear()
         self._click(self.page.locator(CONTROLS), button)
         if item:
             self.page.wait_for_function(f"() => {MENU}")

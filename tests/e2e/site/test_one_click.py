@@ -47,8 +47,8 @@ def test_two_clicks_send_one_change_and_its_failure_is_shown(visit, node, receiv
             if not user.use(control):
                 break
             used += 1
-            if len(user.required) > 1:
-                wrong.append((control, "slow" if user.is_slow else "fast", len(user.required)))
+            if len(user.sent) > len(set(user.sent)):
+                wrong.append((control, "slow" if user.is_slow else "fast", *user.sent))
             try:
                 said = user.page.get_by_text(re.compile(WITHHELD, re.IGNORECASE))
                 expect(said.first).to_be_attached(timeout=5_000)

@@ -100,7 +100,9 @@ export function useJobActions(onDone?: (action: JobAction, job: JobOut) => void)
     const end = until ? Date.parse(until) : Number.POSITIVE_INFINITY;
     const isDue = job.next_fire_at && Date.parse(job.next_fire_at) < end;
     const fields = until ? { until } : {};
-    if (!(isDue && (await isTracked(job)))) return run("pause", job, { pause: fields });
+    // Two clicks share this read, so that their pauses are sent together, and so only once.
+    const read = { queryKey: ["tracked", job.id], queryFn: () => isTracked(job), staleTime: 0 };
+    if (!(isDue && (await client.fetchQuery(read)))) return run("pause", job, { pause: fields });
     const { askAboutTimes } = await import("../work/owedTimes");
     askAboutTimes(job, (times) => void run("pause", job, { pause: { ...fields, times } }));
   }
