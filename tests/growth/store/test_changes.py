@@ -60,6 +60,8 @@ async def measure_operations(api):
         request = api.client.request(method, url, json=body)
         response, costs[method, path] = await meter.cost_of(request)
         assert response.is_success, (method, path, response.text)
+        if path.endswith("/chain/trigger"):  # It runs as a backfill, of which a job has only one.
+            await api.ask("POST", f"{API}/jobs/busy/backfills:cancel")
     return {key: cost for key, cost in costs.items() if key not in DELETE_HISTORY}
 
 
