@@ -189,6 +189,7 @@ UNDOCUMENTED = {
         "user": "root",
         "timezone": "UTC",
         "cronie": False,
+        "pam": "cron",
         "environment": {"PATH": "/bin"},
         "expired_users": ["old"],
         "variables": {"B": "b"},
