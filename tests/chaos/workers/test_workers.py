@@ -18,12 +18,14 @@ MIB = 1_048_576
 JOB = {"schedule": {"cron": "0 0 1 1 *"}, "target": {"url": "https://example.com/hook"}}
 
 PROGRAM = """
+import os
 import tocsin
 
 print("started", flush=True)
 with tocsin.Node(database="sqlite:///app.db") as node:
-    monitors = [{"name": f"{number:a>90}"} for number in range(200)]
+    monitors = [{"name": f"{number:a>90}"} for number in range(1_000)]
     print(node.sync_client.request("POST", "/plan", {"resources": {"monitors": monitors}}))
+    os.waitpid(-1, os.WNOHANG)  # It fails unless a worker has started.
 """
 
 
@@ -33,7 +35,7 @@ def test_a_worker_starts_when_it_is_needed_and_ends_with_its_node(node, ending):
     server.post("/jobs", JOB)
     server.get("/export")
     assert find_workers(server.pid) == []
-    server.client.post("/api/v1/plan", content=file_of(300)).raise_for_status()
+    server.client.post("/api/v1/plan", content=file_of(1_000)).raise_for_status()
     (worker,) = find_workers(server.pid)
     os.kill(worker, signal.SIGSTOP)  # Like a busy one, it does not read its socket.
     server.send(ending)

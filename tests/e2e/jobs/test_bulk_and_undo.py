@@ -97,9 +97,11 @@ def test_undo_restores_a_pause_as_it_was(visit, node):
     create(node, "job", ["report"])
     page = visit(timezone_id="UTC").open("/jobs/report")
     undo = page.get_by_role("button", name="Undo")
-    page.get_by_role("button", name="Pause", exact=True).click()
+    pause = page.get_by_role("button", name="Pause", exact=True)
+    pause.click()
     undo.click()
     wait_until(lambda: not list_paused(node, "job"), "it is active again")
+    expect(pause).to_be_visible()  # Until then, Resume may belong to the first pause.
 
     node.post("/jobs/report/pause", {"until": "2099-01-06T08:00:00Z"}, expect=200)
     expect(page.get_by_role("button", name="Resume")).to_be_visible()

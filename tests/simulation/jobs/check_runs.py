@@ -70,14 +70,15 @@ def _check_periods(history, job, require):
 
 
 def is_unconfirmed(job, run, at):
-    """Whether a run had ended without a response by a time, when the job was ``at_most_once``."""
-    definitions = job.definition.during(at - INSTANT, at + INSTANT)
-    if run.ended > at + INSTANT or all(
-        found["delivery"] != "at_most_once" for found in definitions
-    ):
+    """Whether a run had ended by a time without a response, and its job would not repeat that."""
+    if run.ended > at + INSTANT:
         return False
-    was_aborted = run.state == "cancelled" and run.reason in {"requested", "replaced"}
-    return run.listed["error_kind"] in NO_RESPONSE or (was_aborted and bool(run.calls))
+    definitions = job.definition.during(at - INSTANT, at + INSTANT)
+    error = run.listed["error_kind"]
+    if any(found["delivery"] == "at_most_once" for found in definitions):
+        was_aborted = run.state == "cancelled" and run.reason in {"requested", "replaced"}
+        return error in NO_RESPONSE or (was_aborted and bool(run.calls))
+    return error == "timeout" and any(error not in found["retry"]["on"] for found in definitions)
 
 
 def is_in_window(run, period):

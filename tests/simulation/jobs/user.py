@@ -8,6 +8,7 @@ from itertools import count
 from tests.simulation.jobs.exemptions import is_exempt
 from tests.simulation.jobs.generator import POOLS, Generator
 from tests.simulation.jobs.targets import BEHAVIOURS
+from tests.simulation.jobs.world import LIST_CHANGES
 from tests.support.stories.clock import MINUTE, now
 
 WEIGHTS = {
@@ -210,6 +211,12 @@ class User:
             job = make("JobIn", name=name, schedule=self.generator.value("JobIn", "schedule"))
             return {"jobs": [job]} if path == "/jobs:batch" else job
         fields = self.declarations.fields(schema)
+        if operation in LIST_CHANGES:
+            picked = [await self._pick_job(LIST_CHANGES[operation]) for _ in range(3)]
+            given["jobs"] = list(dict.fromkeys(filter(None, picked)))
+            if "patch" in fields and given["jobs"]:
+                given["patch"] = self._make_patch(given["jobs"][0])
+                given["patch"].pop("name", None)
         if "name" in fields:
             name = ref or self._pick_name(path[1:])
             if not ref and path != "/runners":

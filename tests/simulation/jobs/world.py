@@ -16,6 +16,8 @@ LISTING_INTERVAL = 15
 
 CHANNEL = "https://ops.example.com/"
 
+LIST_CHANGES = {f"POST /jobs:{verb}": verb for verb in ("pause", "resume", "update", "delete")}
+
 _STATES = {"pause": "paused", "resume": "active", "cancel": "cancelled"}
 
 
@@ -124,16 +126,32 @@ class World:
         elif action.operation == "DELETE /jobs/{ref}" or (
             path.startswith("/jobs/") and verb in _STATES
         ):
-            job = history.jobs[action.ref]
-            job.change_state(now(), _STATES.get(verb, "deleted"))
-            if until := action.body.get("until"):
-                job.state.set(instant(until), "active")
+            self._record_state(action.ref, verb, action.body)
+        elif action.operation in LIST_CHANGES:
+            await self._record_list(LIST_CHANGES[action.operation], action)
         elif path in {"/jobs", "/jobs/{ref}"}:
             self._record_definition(action.response)
             await self._record_followers()
         elif path == "/jobs:batch":
             for listed in (await self.get("/jobs"))["items"]:
                 self._record_definition(listed)
+
+    def _record_state(self, ref, verb, body):
+        job = self.history.jobs[ref]
+        job.change_state(now(), _STATES.get(verb, "deleted"))
+        if until := body.get("until"):
+            job.state.set(instant(until), "active")
+
+    async def _record_list(self, verb, action):
+        """A job changes as it does alone. One that is refused or left out stays as it was."""
+        for entry in action.response["items"]:
+            assert entry["status"] < 500, entry
+            if entry.get("changed") and verb == "update":
+                self._record_definition(entry["job"])
+            elif entry.get("changed"):
+                self._record_state(entry["ref"], verb, action.body)
+        if verb == "update":
+            await self._record_followers()
 
     def _record_calendar(self, name, body):
         days = {"weekend": None, "closed": [], "open": []}
