@@ -2,7 +2,7 @@
 
 import pickle
 import threading
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
@@ -60,11 +60,20 @@ def receiver():
     return Receiver()
 
 
+def list_adapter_threads():
+    return {thread for thread in threading.enumerate() if thread.name == "tocsin-source"}
+
+
 @pytest.fixture
 def create_scheduler():
-    with ExitStack() as stack:
+    """A listing that a shutdown interrupts may connect again, so connections are closed last."""
+    others = set(threading.enumerate())
+    with ExitStack() as connections, ExitStack() as stack:
+        stack.callback(wait_until, lambda: not list_adapter_threads() - others, "listings end")
 
         def create(store):
+            if isinstance(store, SQLAlchemyJobStore):
+                event.listen(store.engine, "connect", lambda new, _: connections.push(closing(new)))
             defaults = {"misfire_grace_time": None}
             scheduler = BackgroundScheduler(jobstores={"default": store}, job_defaults=defaults)
             stack.callback(lambda: scheduler.running and scheduler.shutdown())
