@@ -61,6 +61,8 @@ def test_hanging_postgres_causes_an_alert_and_a_recovery(tmp_path, postgres):
 @pytest.mark.needs("linux")
 def test_a_full_disk_causes_an_alert_and_a_recovery(tmp_path):
     with single_node(tmp_path, ENV) as node:
+        # A node without work writes to its database only every five minutes.
+        node.post("/jobs", {"schedule": {"every": 1}, "target": {"log": "tick"}})
 
         def limit(size):
             limits = (size, resource.RLIM_INFINITY)
