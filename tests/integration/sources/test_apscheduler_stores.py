@@ -60,16 +60,12 @@ def receiver():
     return Receiver()
 
 
-def list_adapter_threads():
-    return {thread for thread in threading.enumerate() if thread.name == "tocsin-source"}
-
-
 @pytest.fixture
 def create_scheduler():
     """A listing that a shutdown interrupts may connect again, so connections are closed last."""
     others = set(threading.enumerate())
     with ExitStack() as connections, ExitStack() as stack:
-        stack.callback(wait_until, lambda: not list_adapter_threads() - others, "listings end")
+        stack.callback(wait_until, lambda: set(threading.enumerate()) <= others, "the threads end")
 
         def create(store):
             if isinstance(store, SQLAlchemyJobStore):
