@@ -146,7 +146,6 @@ function Diff({ field, lines }: { field: string; lines: readonly string[] }) {
       <div className="dim">{field}:</div>
       <div className="mono" style={{ whiteSpace: "pre-wrap" }}>
         {lines.map((line, index) => (
-          // biome-ignore lint/suspicious/noArrayIndexKey: lines can repeat, and never move
           <span key={index} className={LINE_TONES[line.charAt(0)] ?? "dim"}>
             {`${line}\n`}
           </span>
