@@ -55,7 +55,7 @@ async def compare_sizes(api, prepare, work):
     [
         pytest.param({"target": {"log": "new"}, "tags": ["new"]}, 0, id="target and tags"),
         pytest.param({"pool": "db", "on_failure": "handler"}, 2, id="each links its handler"),
-        pytest.param({"schedule": {"cron": "0 13 * * *"}}, 1, id="each reads its past schedules"),
+        pytest.param({"schedule": {"cron": "0 13 * * *"}}, 0, id="schedule"),
     ],
 )
 async def test_the_changes_of_a_batch_share_their_transactions(api, change, statements):

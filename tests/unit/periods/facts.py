@@ -194,6 +194,9 @@ class Facts(PeriodReader):
     def preload_periods(self, periods):
         pass
 
+    def preload_past_schedules(self, job_ids):
+        pass
+
     def preload_entries(self, job_ids, limit):
         pass
 

@@ -101,6 +101,7 @@ def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
 def find_effects(reader: PeriodReader, edits: Sequence[tuple[Job, Job]]) -> list[Effect]:
     """Apply ``find_effect`` to the old and the new version of each of some jobs."""
     reader.preload([old.id for old, new in edits if may_have_effect(old, new)])
+    reader.preload_past_schedules([old.id for old, new in edits if is_moved(old, new)])
     return [find_effect(reader, old, new) for old, new in edits]
 
 

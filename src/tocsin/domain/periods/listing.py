@@ -114,7 +114,7 @@ def list_newest_times(schedule: Schedule, first: Millis, last: Millis, limit: in
     """List the newest fire times in ``[first, last]``, oldest first."""
     if first > last:
         return []
-    start, span = first, limit * SECOND
+    start, span = first, limit * (schedule.shortest_gap() or SECOND)
     while last - span > first:
         if schedule.count(last - span, last + 1) >= limit:
             start = last - span

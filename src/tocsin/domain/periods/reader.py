@@ -47,6 +47,9 @@ class PeriodReader(Protocol):
     def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
         """Load the runs of many jobs' periods at once, except for periods over a day old."""
 
+    def preload_past_schedules(self, job_ids: Collection[str]) -> None:
+        """Load the past schedules of many jobs at once."""
+
     def preload_entries(self, job_ids: Collection[str], limit: int) -> None:
         """Like ``preload``, and load the first ``limit`` entries with their jobs and runs."""
 

@@ -34,6 +34,7 @@ class Span(NamedTuple):
         """Whether a time has one of its dates in a time zone."""
         return self.first <= find_date(time, timezone) <= self.last
 
+    @lru_cache(maxsize=256)  # noqa: B019  # a span is a value, and all jobs share the present ones
     def find_start(self, timezone: str) -> Millis:
         """Return the instant at which it begins in a time zone."""
         noon = datetime(*self.first.timetuple()[:3], 12, tzinfo=UTC)

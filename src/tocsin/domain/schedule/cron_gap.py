@@ -6,14 +6,16 @@ from functools import lru_cache
 from itertools import pairwise
 
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields, DayRule
+from tocsin.domain.schedule.cron_syntax_and_day_rule import DayRule, parse_cron
 
 _DAY = 86_400
 _ONE_DAY = timedelta(days=1)
 
 
-def shortest_gap(fields: CronFields) -> Millis:
+@lru_cache(maxsize=1_024)
+def shortest_gap(expression: str) -> Millis:
     """Return the minimum time between fires, ignoring clock changes."""
+    fields = parse_cron(expression)
     seconds, minutes, hours = (
         sorted(field.values) for field in (fields.second, fields.minute, fields.hour)
     )

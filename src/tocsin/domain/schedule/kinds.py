@@ -47,7 +47,7 @@ class Cron:
         return [parse_cron(self.expression)]
 
     def shortest_gap(self) -> Millis | None:
-        return shortest_gap(parse_cron(self.expression))
+        return shortest_gap(self.expression)
 
     def to_json(self) -> dict[str, str | None]:
         return {self.name: self.expression}

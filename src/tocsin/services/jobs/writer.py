@@ -103,7 +103,9 @@ class JobWriter(AuditedService[WriterStore]):
             await self._finish_change(view.job.id)  # The same request may have been interrupted.
             return view
         effect = await self._find_effect(view.job, change.job)
-        reviewed = await self._review(view, change, action, effect, refuse_repeat=refuse_repeat)
+        reviewed = await self._review(
+            view, change, action, effect, now=self._now(), refuse_repeat=refuse_repeat
+        )
         write = reviewed.build_write()
         ended = await self._store.change_job(
             write.job,
@@ -138,14 +140,12 @@ class JobWriter(AuditedService[WriterStore]):
             effects = await self._find_effects(
                 [(state.view.job, change.job) for state, change in part]
             )
+            # The store reads together for the jobs that change at the same instant.
+            review = partial(self._review, now=self._now(), refuse_repeat=refuse_repeat)
             accepted: list[_ReviewedChange] = []
             async for (state, change), effect in cooperatively(zip(part, effects, strict=True)):
                 try:
-                    accepted.append(
-                        await self._review(
-                            state.view, change, action(change), effect, refuse_repeat=refuse_repeat
-                        )
-                    )
+                    accepted.append(await review(state.view, change, action(change), effect))
                 except REFUSALS as error:
                     outcomes[change.job.id] = error.without_frames()
             writes = [reviewed.build_write() for reviewed in accepted]
@@ -159,13 +159,19 @@ class JobWriter(AuditedService[WriterStore]):
         return outcomes
 
     async def _review(
-        self, view: JobView, change: JobChange, action: str, effect: Effect, *, refuse_repeat: bool
+        self,
+        view: JobView,
+        change: JobChange,
+        action: str,
+        effect: Effect,
+        *,
+        now: Millis,
+        refuse_repeat: bool,
     ) -> _ReviewedChange:
         reviewer = IndirectChanges.of(self)
         indirect = await reviewer.review_edit(view.job, change.job, self._namespace_limits)
         if change.job.status is JobStatus.CANCELLED:
             indirect += await reviewer.review_end_of_backfill(view.job)
-        now = self._now()
         if refuse_repeat:
             is_judged = change.job.spec.is_tracked_once or not change.job.spec.schedule.is_once
             risk = (

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 from typing import Any, Literal
 
 from msgspec.structs import replace
@@ -21,7 +21,7 @@ from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
-from tocsin.domain.periods.effects import Effect, apply_skip, is_moved
+from tocsin.domain.periods.effects import Effect, apply_skip
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import JobWrite, Rebase, name_taken_problem
@@ -60,7 +60,6 @@ from tocsin.store.sql.jobs.tables import job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import last_planned_fire
 from tocsin.store.sql.periods.past_schedules import add_past_schedules
 from tocsin.store.sql.periods.since_windows import revise_windows
-from tocsin.store.sql.periods.summaries import load_summaries
 from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.results.paused_times import begin_pause, continue_pause, finish_pause
 from tocsin.store.sql.stats import counters
@@ -312,11 +311,9 @@ def _revise_periods(tx: Transaction, edits: Sequence[_Edit]) -> None:
     )
     for edit in edits:
         revise_windows(tx.conn, edit.job, edit.before.spec, edit.write.now)
-    summaries = load_summaries(
-        tx.conn, [edit.job.id for edit in edits if is_moved(edit.before, edit.job)]
-    )
+    for now, together in groupby(edits, key=attrgetter("write.now")):
+        note_lost_times(tx, [(edit.before, edit.job) for edit in together], now)
     for edit in edits:
-        note_lost_times(tx, edit.before, edit.job, edit.write.now, summaries)
         hold_times(tx, edit.before, edit.job, edit.effect, edit.write.now)
         _record_status(tx, edit)
 

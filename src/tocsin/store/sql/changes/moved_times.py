@@ -1,20 +1,19 @@
 """The runs that an edit of a schedule moves into the past, or would make a job repeat."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable
 
 from tocsin.domain.claims.misfire_and_overlap import skipped_execution
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.effects import Effect, find_effect, is_moved
+from tocsin.domain.periods.effects import Effect, find_effect, find_effects, is_moved
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.domain.periods.same_work import holds_moved_run
 from tocsin.domain.periods.switches import build_switch_mark, may_be_switch
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.periods.marks import delete_mark, save_marks
-from tocsin.store.sql.periods.reader import SqlPeriodReader, read_periods_in
-from tocsin.store.sql.periods.summaries import JobSummary
+from tocsin.store.sql.periods.reader import read_periods_in
 
 
 def find_skipped_times(tx: Transaction, old: Job, new: Job, now: Millis) -> Effect:
@@ -47,19 +46,22 @@ def hold_times(tx: Transaction, old: Job, new: Job, effect: Effect, now: Millis)
         tx.periods.note(new.id, map(PeriodKey, further), now)
 
 
-def note_lost_times(
-    tx: Transaction, old: Job, new: Job, now: Millis, summaries: Mapping[str, JobSummary]
-) -> None:
-    """Give the status Check to the runs that an edit of the schedule has moved into the past.
+def note_lost_times(tx: Transaction, edits: Iterable[tuple[Job, Job]], now: Millis) -> None:
+    """Give the status Check to the runs that edits of schedules have moved into the past.
 
     A job with ``{{ since }}`` needs no check, because its next window includes their time.
     """
-    if not is_moved(old, new) or new.spec.target.uses_since:
-        return
-    effect = find_effect(SqlPeriodReader(tx.conn, tx.cache, now, summaries=summaries), old, new)
-    lost = [time for time in effect.lost if time > new.created_at]
+    moved = [
+        (old, new) for old, new in edits if is_moved(old, new) and not new.spec.target.uses_since
+    ]
     moved_again = Mark(kind=MarkKind.SKIPPED, at=now, by="Tocsin", note="An edit moved the run.")
-    for times, mark in ((lost, Mark(kind=MarkKind.MOVED, at=now)), (effect.restored, moved_again)):
-        if keys := list(map(PeriodKey, times)):
-            save_marks(tx.conn, new.id, keys, mark)
-            tx.periods.note(new.id, keys, now)
+    for (_, job), effect in zip(moved, find_effects(read_periods_in(tx, now), moved), strict=True):
+        lost = [time for time in effect.lost if time > job.created_at]
+        _mark_times(tx, job, lost, Mark(kind=MarkKind.MOVED, at=now))
+        _mark_times(tx, job, effect.restored, moved_again)
+
+
+def _mark_times(tx: Transaction, job: Job, times: Iterable[Millis], mark: Mark) -> None:
+    if keys := list(map(PeriodKey, times)):
+        save_marks(tx.conn, job.id, keys, mark)
+        tx.periods.note(job.id, keys, mark.at)

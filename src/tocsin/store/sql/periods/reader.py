@@ -61,7 +61,7 @@ from tocsin.store.sql.nodes.formats import load_format, load_upgrade_time
 from tocsin.store.sql.periods.entries import list_entry_keys, list_keys_of_jobs
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
 from tocsin.store.sql.periods.marks import load_marks, load_pauses
-from tocsin.store.sql.periods.past_schedules import load_past_schedules
+from tocsin.store.sql.periods.past_schedules import load_past_schedules_of_jobs
 from tocsin.store.sql.periods.summaries import UNKNOWN, JobSummary, load_summaries
 from tocsin.store.sql.runners.rows import load_namespace_runners
 from tocsin.store.sql.sources.rows import SourceLookup
@@ -89,7 +89,6 @@ class SqlPeriodReader(PeriodReader):
         now: Millis,
         *,
         unstarted: bool = True,
-        summaries: Mapping[str, JobSummary] = {},
     ) -> None:
         """With ``unstarted``, a period is in progress if a parent's success will create its run."""
         self.now = now
@@ -109,7 +108,7 @@ class SqlPeriodReader(PeriodReader):
         self._runners: dict[str, Sequence[Runner]] = {}
         self._hooks: dict[str, bool] = {}
         self._monitors: dict[tuple[str, Schedule | None], MonitorResults] = {}
-        self._summaries = dict(summaries)
+        self._summaries: dict[str, JobSummary] = {}
         self._jobs: dict[str, Job] = {}
 
     @override
@@ -268,9 +267,15 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def list_past_schedules(self, job: Job | Monitor) -> Sequence[PastSchedule]:
-        if job.id not in self._schedules and self._summarize(job.id).has_past_schedules:
-            self._schedules[job.id] = load_past_schedules(self._conn, job.id)
-        return self._schedules.get(job.id, [])
+        if job.id not in self._schedules:
+            self.preload_past_schedules([job.id])
+        return self._schedules[job.id]
+
+    @override
+    def preload_past_schedules(self, job_ids: Collection[str]) -> None:
+        edited = [job_id for job_id in job_ids if self._summarize(job_id).has_past_schedules]
+        self._schedules |= dict.fromkeys(job_ids, ())
+        self._schedules |= load_past_schedules_of_jobs(self._conn, edited)
 
     @override
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
