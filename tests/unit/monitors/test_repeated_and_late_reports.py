@@ -26,6 +26,24 @@ def test_a_resent_or_overtaken_report_of_an_ended_run_changes_nothing() -> None:
     assert one.beat(DUE + HOUR, "a").state is before
 
 
+@pytest.mark.parametrize(
+    "began",
+    [
+        pytest.param(DUE - HOUR, id="an earlier run that has died"),
+        pytest.param(DUE + 2 * SECOND, id="the retry that has begun since"),
+    ],
+)
+def test_a_resent_result_does_not_end_another_run_with_its_id(began) -> None:
+    one = Watching(HOURLY).succeed(NOW, "a", client_time=NOW)
+    starts, result = (ReportStatus.STARTED, began), (ReportStatus.FAILED, DUE + SECOND)
+    for status, time in sorted(
+        [starts, (ReportStatus.STARTED, DUE), result], key=lambda report: report[1]
+    ):
+        one.hear(status, time, run="a", client_time=time)
+    one.fail(DUE + 7 * SECOND, "a", client_time=DUE + SECOND)
+    assert [run.started_at for run in one.state.runs] == [began]
+
+
 def test_a_report_older_than_the_newest_changes_nothing() -> None:
     one = Watching(NIGHTLY).fail(DUE + HOUR, client_time=DUE + MINUTE)
     one.succeed(DUE + HOUR, client_time=DUE)

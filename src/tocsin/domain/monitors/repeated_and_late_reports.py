@@ -21,11 +21,13 @@ def is_out_of_order(report: Report, *events: Millis | None) -> bool:
 def is_duplicate(spec: MonitorSpec, state: MonitorState, report: Report) -> bool:
     """Whether a report is a repeat, or is a start or heartbeat of a run that has already ended."""
     if report.run:
-        if report.run not in state.ended or find_run(state, report.run) is not None:
+        if report.run not in state.ended:
             return False
+        end = state.ends.get(report.run)
+        if find_run(state, report.run) is not None:
+            return end is not None and _is_copy(report, end)
         if report.status is ReportStatus.HEARTBEAT:
             return True
-        end = state.ends.get(report.run)
         return end is not None and _belongs_to_ended_run(spec, state, report, end)
     if report.status not in RESULTS and is_out_of_order(
         report, state.succeeded_at, state.failed_at
@@ -40,6 +42,12 @@ def is_duplicate(spec: MonitorSpec, state: MonitorState, report: Report) -> bool
     if state.seen_at is None or report.at - state.seen_at > MAX_SKEW:
         return False
     return any(report.client_time < state.client_times.get(result, 0) for result in RESULTS)
+
+
+def _is_copy(report: Report, end: RunEnd) -> bool:
+    """Whether a result is certainly resent, so that it must not end another run with its id."""
+    is_same = report.status is end.status and report.client_time == end.client_time
+    return is_same and report.client_time is not None
 
 
 def _belongs_to_ended_run(
