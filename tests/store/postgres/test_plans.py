@@ -176,6 +176,11 @@ def plans(request: pytest.FixtureRequest) -> Iterator[Plans]:
                 " subject_type, subject_name) SELECT gen_random_uuid(), 0, 'default', 'key', 'ci',"
                 " 'job.create', 'job', n FROM generate_series(1, 2000) AS n"
             )
+            # PostgreSQL 15 reads a table whole if it knows that it is empty.
+            raw_connection(conn).execute(
+                "INSERT INTO failure_handlers (job_id, namespace, handler_name)"
+                " SELECT gen_random_uuid(), 'default', n FROM generate_series(1, 2000) AS n"
+            )
         if request.param == "with statistics":
             raw_connection(conn).execute("VACUUM ANALYZE")
         yield Plans(conn, analyzed=request.param == "with statistics")
