@@ -10,17 +10,22 @@ from tests.simulation.jobs.check_runs import fire_times, is_fire_time, is_in_win
 from tests.simulation.jobs.history import INSTANT, instant
 
 START = "POST /jobs/{ref}/backfills"
+CHAIN = "POST /jobs/{ref}/chain/trigger"
 ALERT_WITHIN = 110
 
 
 def check_backfills(history, require):
+    # A chain's trigger that runs a date again does so by a backfill of its own.
+    reruns = [action.at for action in history.done(CHAIN) if action.response["backfill"]]
     for job in history.jobs.values():
         starts = [action for action in history.done(START) if job.id in _list_jobs(action)]
         for action, until in zip(starts, [*(one.at for one in starts[1:]), inf], strict=False):
             runs = [
                 run
                 for run in job.runs
-                if run.backfill and action.at - INSTANT < run.created < until - INSTANT
+                if run.backfill
+                and action.at - INSTANT < run.created < until - INSTANT
+                and not any(abs(run.created - at) < INSTANT for at in reruns)
             ]
             _check_runs(history, job, action, runs, require)
             listed = history.backfills.get(action.response["id"])

@@ -65,7 +65,7 @@ def _check_bulk(history, action, require):
         done = [one for one in done if one.id not in repeated]
         require("bulk retry repeats a success", not done, at, job, run, *done)
         require("bulk retry is replaced", run.reason != "replaced", at, job, run)
-    if action.operation == BULK[0]:
+    if action.operation == BULK[0] and not action.body.get("paused"):
         failed = _failed_periods(history, action)
         repeats = action.body.get("repeat_uncertain")
         expected = [found for found in failed if repeats or not is_uncertain(*found, at)]
