@@ -8,6 +8,7 @@ from itertools import islice
 import structlog
 
 from tocsin.cluster.bus import Bus, CallsStarted
+from tocsin.domain.claims.claiming_ahead import blocks_next_run_soon
 from tocsin.domain.executions.after_attempt import rescue_execution, settle_attempt
 from tocsin.domain.executions.model import (
     Attempt,
@@ -266,7 +267,8 @@ class CallRunner:
 
     def _submit_result(self, buffered: BufferedClaim, outcome: Execution) -> None:
         buffered.stage = _RECORDING
-        self._results.put(outcome)
+        is_blocking = blocks_next_run_soon(outcome, buffered.claim.job.spec)
+        self._results.put(outcome, is_blocking=is_blocking)
 
     def _build_cancelled_execution(self, buffered: BufferedClaim) -> Execution:
         """Return the execution marked as cancelled, with an attempt for its aborted call."""

@@ -18,8 +18,9 @@ SMALL_BATCH = 250
 class ResultQueue:
     """Holds results between the dispatcher, which adds them, and the recorder, which stores them.
 
-    Results of exact jobs go first; the rest keep their order. While some namespaces are behind,
-    their results go after all results of the other namespaces.
+    Results of exact jobs go first, then those that their job's next run will soon wait for; the
+    rest keep their order. While some namespaces are behind, their results go after all results of
+    the other namespaces.
     """
 
     def __init__(self, exact_demand: ExactDemand) -> None:
@@ -29,8 +30,10 @@ class ResultQueue:
         self._favoured: list[Execution] = []
         self._first: list[Execution] = []
         """Results of exact jobs, whose next run may wait or be skipped until they are stored."""
+        self._blocking: list[Execution] = []
+        """Results that need no commit at once, but must not wait behind those of a burst."""
         self._others: list[Execution] = []
-        self._queues = (self._favoured, self._first, self._others)
+        self._queues = (self._favoured, self._first, self._blocking, self._others)
         self.set_aside: list[Execution] = []
         """Results that failed even in a batch of one. They are retried singly, in turn."""
         self.stripped: set[str] = set()
@@ -70,12 +73,14 @@ class ResultQueue:
         """Return whether more results are queued than one batch takes."""
         return self.queued > self.batch_limit
 
-    def put(self, execution: Execution) -> None:
-        """Queue an execution's result to be written to the store."""
+    def put(self, execution: Execution, *, is_blocking: bool = False) -> None:
+        """Queue an execution's result to be written to the store. See ``blocks_next_run_soon``."""
         if self._yielding and execution.namespace not in self._yielding:
             queue = self._favoured
+        elif execution.exact:
+            queue = self._first
         else:
-            queue = self._first if execution.exact else self._others
+            queue = self._blocking if is_blocking else self._others
         queue.append(execution)
         if execution.finished_at is None:
             self.retry_due = min(self.retry_due, execution.available_at or 0)
@@ -91,10 +96,11 @@ class ResultQueue:
         if namespaces == self._yielding:
             return
         self._yielding, results = namespaces, list(chain(*self._queues))
+        blocking = {result.id for result in self._blocking}
         for queue in self._queues:
             queue.clear()
         for result in results:
-            self.put(result)
+            self.put(result, is_blocking=result.id in blocking)
 
     def peek(self, limit: int) -> tuple[list[Execution], list[int]]:
         """Return the next results, and the queues' lengths, which ``remove`` needs."""

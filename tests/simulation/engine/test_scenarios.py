@@ -432,6 +432,7 @@ def test_three_days_down_are_no_flood(misfire: dict[str, Any], runs: int, down: 
                 "schedule": every(world, "1s", until=down + 35),
                 "target": URL,
                 "misfire": misfire,
+                "overlap": "allow",  # The killed node's last claim would make others overlap.
             }
         )
         await world.sleep(10)
@@ -656,7 +657,7 @@ def test_a_hanging_target_does_not_hold_back_other_lanes() -> None:
     world.run(story)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 def test_a_burst_delays_a_lone_job_by_its_share_only_where_the_store_takes_time() -> None:
     """One that writes one after the other, and needs half a second for a thousand rows."""
     world = World()

@@ -179,9 +179,9 @@ class _NotedResults(ResultQueue):
         super().__init__(exact_demand)
         self._noted = noted
 
-    def put(self, execution: Execution) -> None:
+    def put(self, execution: Execution, **options: bool) -> None:
         self._noted.append(execution)
-        super().put(execution)
+        super().put(execution, **options)
 
 
 class Bench:

@@ -3,9 +3,13 @@
 import pytest
 from msgspec.structs import replace
 
-from tests.support.build import MINUTE, NOW, SECOND, at, every, execution, job, spec, timer
+from tests.support.build import MINUTE, NOW, SECOND, at, cron, every, execution, job, spec, timer
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.claims.claiming_ahead import is_claimed_ahead_if_idle, may_start_after_edit
+from tocsin.domain.claims.claiming_ahead import (
+    blocks_next_run_soon,
+    is_claimed_ahead_if_idle,
+    may_start_after_edit,
+)
 from tocsin.domain.claims.misfire_and_overlap import ClaimWindow, LiveCounts, plan_fires
 from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.dependencies.model import Parent
@@ -35,6 +39,22 @@ PARENT = Parent(kind=SubjectKind.JOB, name="export")
 )
 def test_only_a_job_whose_start_depends_on_nothing_else_is_claimed_ahead(fields, expected):
     assert is_claimed_ahead_if_idle(spec(**SKIP | fields)) is expected
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        pytest.param({"schedule": every(SECOND)}, True, id="the next run would be skipped"),
+        pytest.param({"schedule": cron("*/30 * * * * *")} | QUEUE, True, id="or would wait"),
+        pytest.param({"schedule": every(SECOND)} | ALLOW, False, id="runs may overlap"),
+        pytest.param({"schedule": cron("* * * * *")}, False, id="such jobs make the bursts"),
+        pytest.param({"schedule": at(NOW)}, False, id="no next run"),
+        pytest.param({"schedule": cron("* * * * * *", "No/Zone")}, False, id="unknown zone"),
+    ],
+)
+def test_a_result_is_hurried_if_the_next_run_depends_on_it_within_a_minute(fields, expected):
+    own = job("a", **SKIP | fields)
+    assert blocks_next_run_soon(execution(own, NOW), own.spec) is expected
 
 
 def plan_ahead(of, live, now, until):

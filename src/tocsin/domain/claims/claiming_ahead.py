@@ -8,6 +8,7 @@ its due time.
 """
 
 from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import MINUTE
 from tocsin.domain.jobs.model import JobSpec, Overlap
 
 CLAIM_AHEAD_FORMAT = 9
@@ -21,6 +22,17 @@ def is_claimed_ahead_if_idle(spec: JobSpec) -> bool:
     if spec.overlap not in _WAITS_OR_SKIPS or spec.is_decided_at_start:
         return False
     return spec.target.deferral is None
+
+
+def blocks_next_run_soon(execution: Execution, spec: JobSpec) -> bool:
+    """Whether the job's next run would wait or be skipped in under a minute, without a result."""
+    if spec.overlap not in _WAITS_OR_SKIPS:
+        return False
+    try:
+        interval = spec.schedule.interval_at(execution.fire_time)
+    except ValueError:  # An unknown time zone must not lose the result.
+        return False
+    return interval is not None and interval < MINUTE
 
 
 def may_start_after_edit(execution: Execution, claimed_as: JobSpec | None, spec: JobSpec) -> bool:
