@@ -156,7 +156,7 @@ def test_an_import_reports_its_progress_and_resumes_after_a_server_crash(
     server.kill()
     _, err = process.communicate(timeout=300)
     assert process.returncode == 3
-    assert "is gone" in err
+    assert "cannot reach the server" in err
     key = re.search(r"tocsin jobs import - --idempotency-key ([0-9a-f-]{36})", err)
     assert key is not None
     safe = re.search(r"safe up to line ([\d,]+): [\d,]+ created; what came after it may be", err)
