@@ -4,6 +4,7 @@ import pytest
 
 from tests.api.dependencies.driver import MONITORS, site
 from tests.api.harness import EXECUTIONS, JOBS
+from tocsin.domain.monitors.deadlines import check_deadlines
 
 __all__ = ["site"]
 
@@ -149,6 +150,20 @@ async def test_a_run_that_waits_for_a_paused_monitor_holds_up_no_backfill(site):
     await site.api.ask("POST", f"{MONITORS}/feed/pause")
     await backfill(site, "report", 10)
     assert await advance(site, "12T01:02") == ["report"]
+
+
+@pytest.mark.parametrize("has_reported", [False, True])
+async def test_a_run_that_waits_for_an_overdue_monitor_holds_up_no_backfill(site, has_reported):
+    await site.monitor("feed", schedule={"cron": NIGHTLY}, grace="5m")
+    await site.job("report", after=[FEED])
+    if has_reported:
+        await site.report("feed")
+    await site.go("12T01:00")
+    await backfill(site, "report", 10)
+    assert await advance(site, "12T01:02") == []
+    await site.go("12T01:10")
+    await site.api.store.check_monitors(check_deadlines, now=site.api.clock.now)
+    assert await advance(site, "12T01:11") == ["report"]
 
 
 async def test_a_failed_parents_backfill_runs_although_another_parent_is_expected(site):

@@ -85,7 +85,8 @@ def expect_releases(waits: Sequence[OpenWait], now: Millis) -> dict[str, Millis]
     """Return, by job id, the earliest time at which a wait may end, given waits by ``check_at``.
 
     That is now if every parent that a run lacks expects a result, or may be released now. A failed
-    parent does not: its backfill may be what the run needs. A standby waits for its check.
+    parent does not: its backfill may be what the run needs. Nor does a monitor whose deadline has
+    passed. A standby waits for its check.
     """
     idle = [wait for wait in waits if not wait.expects_result]
     imminent: set[str] = set()

@@ -16,7 +16,8 @@ _WAITING_RUN = _RUN.where(_run.id == _wait.execution_id, text(AWAITS_PARENTS))
 _PARENT_RUN = _RUN.where(_run.job_id == _wait.parent_id, text(LIVE), text(PAST_PARENTS))
 _HEALTHY_MONITOR = select(watches.c.monitor_id).where(
     watches.c.monitor_id == _wait.parent_id,
-    watches.c.health != Health.PAUSED.value,
+    watches.c.health.not_in([Health.PAUSED.value, Health.DOWN.value]),
+    watches.c.look_at.is_not(None),  # A new monitor that has missed its deadline is not down.
     _wait.report_from.is_not(None),
 )
 _WAITS = (
