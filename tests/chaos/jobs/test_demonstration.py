@@ -126,7 +126,8 @@ def test_it_is_quiet_after_days_without_a_server(node, tmp_path, how, days):
 
     for job in ("hello-every-5s", "flaky-every-20s", "orders-report"):
         wait_until(lambda job=job: has_run(job), f"{job} runs again")
-    (warning,) = wait_until(lambda: incidents(server), "the outage is reported")
+    warning, *others = wait_until(lambda: incidents(server), "the outage is reported")
+    assert not others, str(others)
     assert " runs of mine" in str(warning), warning
     assert server.get("/undone")["items"] == []
 

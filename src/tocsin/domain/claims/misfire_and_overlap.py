@@ -285,7 +285,10 @@ _PENDING = State.PENDING
 def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
     seen, next_fire = _list_due_fires(job, timer, window)
     missed = [fire for fire in seen if fire.missed]
-    run_anyway = _count_catch_up_runs(job.spec, len(missed))
+    on_time = {fire.fire_time for fire in seen if not fire.missed} - live.planned
+    run_anyway = _count_catch_up_runs(
+        job.spec, len(missed), has_run_on_time=bool(on_time - {job.skipped_fire_at})
+    )
     if next_fire is not None and len(seen) == MAX_FIRES_PER_PLAN and run_anyway and seen[-1].missed:
         # The misfire policy runs only the newest missed times, and this plan has not seen all of
         # them. Leave its newest ones to the next plan, which can tell whether they are the last.
@@ -382,8 +385,10 @@ def _list_due_fires(
     return seen, fire_time
 
 
-def _count_catch_up_runs(spec: JobSpec, missed: int) -> int:
+def _count_catch_up_runs(spec: JobSpec, missed: int, *, has_run_on_time: bool) -> int:
     match spec.misfire.policy:
+        case MisfirePolicy.LATEST if has_run_on_time and spec.execution_overlap is Overlap.SKIP:
+            return 0  # It would make the newer run overlap, for which the job's children wait.
         case MisfirePolicy.LATEST:
             return min(missed, 1)
         case MisfirePolicy.ALL:

@@ -19,8 +19,7 @@ _MAX_TIMES = 5
 """Schedules with that many runs in a day are not compared."""
 
 _CATCH_UP = {"policy": "all", "max": 500}
-"""With this misfire policy, a tracked job leaves no work undone when the server was stopped. Its
-runs must be allowed to overlap, because a queue holds only a few of them."""
+"""With this misfire policy, a tracked job leaves no work undone when the server was stopped."""
 
 
 def demo_calendar(now: Millis) -> dict[str, Any]:
@@ -90,6 +89,7 @@ def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
             # After an outage, the jobs of a chain catch up one by one, so a child may pick a time
             # that its parent then skips. Each parent therefore goes further back than its child.
             "misfire": {"grace": "8m"},
+            "overlap": "allow",
         },
         {
             "name": "orders-load",
@@ -97,6 +97,7 @@ def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
             "after": ["orders-export"],
             "target": {"url": f"{echo}?delay=1s", "body": {"period": "{{ fire_time }}"}},
             "misfire": {"grace": "4m"},
+            "overlap": "allow",
         },
         {
             "name": "orders-report",
