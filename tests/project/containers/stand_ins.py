@@ -20,6 +20,8 @@ COPY ca-certificates.crt /etc/ssl/certs/
 ENV LANG=C.UTF-8
 COPY --from=python-tree / /opt/python
 RUN /opt/python/bin/python3 -m venv /usr/local
+# uv bases no environment on another one.
+ENV PATH=$PATH:/opt/python/bin
 """
 
 _NODE = """FROM debian-tree

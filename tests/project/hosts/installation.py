@@ -52,5 +52,7 @@ def upload_downloads(host: Host, downloads: Path) -> None:
     """Put the checkout in ``/root/checkout``, add Python 3.14, and point pip at the wheels."""
     host.upload(downloads, "/root")
     host.upload(TOOLS / "python314", "/opt/python")
-    host.run("ln -s /opt/python/bin/python3.14 /usr/local/bin/")
+    # An environment that is made through a link would not find this relocated Python's library.
+    launcher = '#!/bin/sh\nexec /opt/python/bin/python3.14 "$@"\n'
+    host.write("/usr/local/bin/python3.14", launcher, mode=0o755)
     host.write("/etc/pip.conf", "[global]\nno-index = true\nfind-links = /root/wheels\n")
