@@ -55,4 +55,7 @@ def upload_downloads(host: Host, downloads: Path) -> None:
     # An environment that is made through a link would not find this relocated Python's library.
     launcher = '#!/bin/sh\nexec /opt/python/bin/python3.14 "$@"\n'
     host.write("/usr/local/bin/python3.14", launcher, mode=0o755)
+    # Its OpenSSL has a trust store of its own. That of a distribution's Python has the system's.
+    trust = "import os\nos.environ.setdefault('SSL_CERT_DIR', '/etc/ssl/certs')\n"
+    host.write("/opt/python/lib/python3.14/sitecustomize.py", trust, mode=0o644)
     host.write("/etc/pip.conf", "[global]\nno-index = true\nfind-links = /root/wheels\n")
