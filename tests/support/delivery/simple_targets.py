@@ -43,7 +43,9 @@ CASES = {
     "paused": Case(title="the same, its pool paused", workers=1, pooled=True, paused=True),
     "pooled": Case(title="4 workers, 20 jobs, concurrency 1", workers=4, jobs=20, pooled=True),
     "http.server": Case(title="http.server, 5 jobs", workers=None, jobs=5),
-    "processes": Case(title="1 worker, skip, 2 processes", workers=1, overlap="skip", processes=2),
+    "processes": Case(
+        title="1 worker, an exact job, 2 processes", workers=1, overlap="replace", processes=2
+    ),
 }
 
 
