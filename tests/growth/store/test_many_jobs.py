@@ -8,7 +8,7 @@ from tests.api.harness import JOBS
 from tests.api.resources.plans import API, errors, job, send
 from tests.growth.store.costs import OLD, YOUNG, require_same_cost
 from tests.growth.store.meter import Meter
-from tests.support.build import HOUR, NOW
+from tests.support.build import HOUR, MINUTE, NOW
 from tocsin.domain.instant import FOREVER, format_instant
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.jobs.deletions import delete_jobs
@@ -68,6 +68,23 @@ async def test_the_changes_of_a_batch_share_their_transactions(api, change, stat
     more = await compare_sizes(api, lambda *own: put(api, define(*own, schedule=DAILY)), edit)
     assert more.transactions <= 0.2
     assert more.statements <= statements
+
+
+@pytest.mark.parametrize("has_run", [True, False], ids=["it has run", "it was created later"])
+async def test_jobs_whose_time_has_passed_today_get_a_new_schedule_together(api, has_run):
+    def daily(delay):
+        return {"every": "1d", "anchor": format_instant(api.clock.now + delay)}
+
+    async def create(name, count):
+        api.clock.now += HOUR
+        await put(api, define(name, count, schedule=daily(MINUTE if has_run else -MINUTE)))
+        api.clock.now += MINUTE
+        assert len(await api.run()) == count * has_run
+
+    async def edit(name, count):
+        assert await put(api, define(name, count, schedule=daily(-5 * MINUTE))) == {"updated"}
+
+    assert (await compare_sizes(api, create, edit)).statements == 0
 
 
 @pytest.mark.parametrize("rest", ["changed", "pruned"])

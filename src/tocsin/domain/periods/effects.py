@@ -8,10 +8,10 @@ from msgspec.structs import replace
 
 from tocsin.domain.executions.job_changes import plan_revision, revise_waiting
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import find_unsettled
+from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.marking import find_next_time
 from tocsin.domain.periods.marks import MarkKind
 from tocsin.domain.periods.reader import PeriodReader
@@ -23,7 +23,14 @@ from tocsin.domain.periods.same_work import (
     list_shared_spans,
     may_hold_repeats,
 )
-from tocsin.domain.periods.spans import Span, find_date, find_moved_run, find_own_span, find_span
+from tocsin.domain.periods.spans import (
+    MAX_RUNS,
+    Span,
+    find_date,
+    find_moved_run,
+    find_own_span,
+    find_span,
+)
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.switches import follows_late_run, follows_skip, is_switch
 from tocsin.domain.periods.tracking import MAX_ENTRIES
@@ -101,7 +108,14 @@ def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
 def find_effects(reader: PeriodReader, edits: Sequence[tuple[Job, Job]]) -> list[Effect]:
     """Apply ``find_effect`` to the old and the new version of each of some jobs."""
     reader.preload([old.id for old, new in edits if may_have_effect(old, new)])
-    reader.preload_past_schedules([old.id for old, new in edits if is_moved(old, new)])
+    moved, since = [old for old, new in edits if is_moved(old, new)], reader.now - DAY
+    reader.preload_past_schedules([job.id for job in moved])
+    reader.preload_periods(
+        (job.id, key)
+        for job in moved
+        if reader.may_have_later_work(job, since)
+        for key in list_scheduled_keys(reader, job, since, reader.now, MAX_RUNS)
+    )
     return [find_effect(reader, old, new) for old, new in edits]
 
 

@@ -278,6 +278,8 @@ def _list_periods_in(reader: PeriodReader, job: Job, span: Span, *, extras: bool
     first = span.find_start("UTC") - DAY
     end = first + ((span.last - span.first).days + 3) * DAY
     last = min(end, reader.now)
+    if not (extras or reader.may_have_later_work(job, first)):
+        first = max(first, job.created_at)  # Without a run or a mark, no earlier time was due.
     keys = set(list_scheduled_keys(reader, job, first, last, 4 * MAX_RUNS))
     keys.update(_list_marked(reader, job, first, end))
     if extras:  # Nodes create a run shortly before its time.
