@@ -30,7 +30,7 @@ def engine(source):
         with stopped_engine(DATA.resolve()) as engine:
             with engine.downloading():
                 engine.clear()
-                stand_ins.add_python(engine)
+                stand_ins.add_python(engine, source)
                 engine.docker("build", "--tag", "example.com/tocsin:new", source)
                 engine.docker("image", "prune", "--force")
             yield engine

@@ -9,7 +9,7 @@ import subprocess
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.project.deploy.deploy_files import DEPLOY, dockerfile, read
+from tests.project.deploy.deploy_files import DEPLOY, read
 from tests.project.manual.docker_engine import Engine
 from tests.support.suite.needs import TOOLS, DebianTree, ServicesTree
 
@@ -61,15 +61,17 @@ _SERVICES = {
 }
 
 
-def add_python(engine: Engine) -> None:
-    """Provide the bases of the Dockerfile."""
-    images = dict(re.findall(r"^ARG (\w+)_IMAGE=(.*)$", dockerfile(), re.MULTILINE))
+def add_python(engine: Engine, source: Path) -> None:
+    """Provide the bases of a checkout's Dockerfile, with today's Python and Node.js."""
+    dockerfile = (source / "Dockerfile").read_text()
+    images = dict(re.findall(r"^ARG (\w+)_IMAGE=(.*)$", dockerfile, re.MULTILINE))
     _import_tree(engine, DebianTree.tree, "debian-tree")
     _import_tree(engine, TOOLS / "python314", "python-tree")
     _import_tree(engine, TOOLS / "node26", "node-tree")
     authorities = Path("/etc/ssl/certs/ca-certificates.crt").read_text()
-    for name, text in {"PYTHON": _PYTHON, "NODE": _NODE}.items():
-        _build(engine, images[name], {"Dockerfile": text, "ca-certificates.crt": authorities})
+    for name, image in images.items():
+        text = {"PYTHON": _PYTHON, "NODE": _NODE}[name]
+        _build(engine, image, {"Dockerfile": text, "ca-certificates.crt": authorities})
 
 
 def add_services(engine: Engine) -> None:

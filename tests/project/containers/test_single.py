@@ -9,6 +9,7 @@ import httpx
 import pytest
 
 from tests.integration.released.releases import COMMITS
+from tests.project.containers import stand_ins
 from tests.project.containers.docker_host import (
     ADDRESS,
     NEEDS,
@@ -164,6 +165,7 @@ def release(engine, tmp_path_factory):
     archive = subprocess.check_output(["git", "archive", COMMITS["0042"]], cwd=ROOT)
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
     with engine.downloading():
+        stand_ins.add_python(engine, folder)
         engine.docker("build", "--tag", "example.com/tocsin:0.6.0", folder)
     return folder
 
