@@ -225,6 +225,21 @@ def test_a_catch_up_run_does_not_make_a_newer_run_overlap(late, fields, expected
     assert Reason.OVERLAP not in {row.reason for row in planned.executions}
 
 
+@pytest.mark.parametrize(
+    ("grace", "live", "expected"),
+    [
+        pytest.param(None, IDLE, [300_000, 600_000], id="a child may wait for the catch-up run"),
+        pytest.param(900_000, IDLE, [0, 300_000, 600_000], id="or for any time within the grace"),
+        pytest.param(None, BUSY, [], id="an earlier run is a real overlap"),
+    ],
+)
+def test_by_default_the_times_that_are_due_together_take_turns(grace, live, expected) -> None:
+    fields = {"overlap": Overlap.SKIP, "defaults": ("overlap",), "misfire": Misfire(grace=grace)}
+    planned = plan(job(schedule=every(300_000), **fields), NOW + 630_000, live)
+    assert runs(planned.executions) == expected
+    assert fire_times(planned.executions, State.CLAIMED) == expected[:1]
+
+
 def test_latest_with_a_single_missed_fire_time_runs_it() -> None:
     planned = plan(job(schedule=at(NOW)), NOW + DAY)
     assert runs(planned.executions) == [0]
