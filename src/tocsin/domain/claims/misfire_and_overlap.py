@@ -392,8 +392,8 @@ def _choose_overlap_of_backlog(spec: JobSpec, live: LiveCounts) -> Overlap:
     of them. The runs of a child meet the policy only later, when their parents release them.
     """
     overlap, is_idle = spec.execution_overlap, not (live.running or live.queued)
-    if overlap is Overlap.SKIP and is_idle and not spec.after and spec.leaves_open("overlap"):
-        return Overlap.QUEUE
+    if overlap is Overlap.SKIP and is_idle and not spec.after:
+        return spec.trigger_overlap
     return overlap
 
 
