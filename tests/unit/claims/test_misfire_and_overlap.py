@@ -208,38 +208,6 @@ def test_latest_runs_the_newest_missed_fire_time_and_skips_the_older_ones() -> N
     assert runs(planned.executions) == [3_000, 4_000, 5_000, 6_000, 7_000, 8_000, 9_000]
 
 
-@pytest.mark.parametrize(
-    ("late", "fields", "expected"),
-    [
-        pytest.param(30_000, {}, [600_000], id="the run on time makes up for the missed ones"),
-        pytest.param(90_000, {}, [600_000], id="none is on time, so the newest catches up"),
-        pytest.param(
-            30_000, {"skipped_fire_at": NOW + 600_000}, [300_000], id="a user skips the one on time"
-        ),
-    ],
-)
-def test_a_catch_up_run_does_not_make_a_newer_run_overlap(late, fields, expected) -> None:
-    poll = replace(job(schedule=every(300_000), overlap=Overlap.SKIP), **fields)
-    planned = plan(poll, NOW + 600_000 + late)
-    assert runs(planned.executions) == expected
-    assert Reason.OVERLAP not in {row.reason for row in planned.executions}
-
-
-@pytest.mark.parametrize(
-    ("grace", "live", "expected"),
-    [
-        pytest.param(None, IDLE, [300_000, 600_000], id="a child may wait for the catch-up run"),
-        pytest.param(900_000, IDLE, [0, 300_000, 600_000], id="or for any time within the grace"),
-        pytest.param(None, BUSY, [], id="an earlier run is a real overlap"),
-    ],
-)
-def test_by_default_the_times_that_are_due_together_take_turns(grace, live, expected) -> None:
-    fields = {"overlap": Overlap.SKIP, "defaults": ("overlap",), "misfire": Misfire(grace=grace)}
-    planned = plan(job(schedule=every(300_000), **fields), NOW + 630_000, live)
-    assert runs(planned.executions) == expected
-    assert fire_times(planned.executions, State.CLAIMED) == expected[:1]
-
-
 def test_latest_with_a_single_missed_fire_time_runs_it() -> None:
     planned = plan(job(schedule=at(NOW)), NOW + DAY)
     assert runs(planned.executions) == [0]

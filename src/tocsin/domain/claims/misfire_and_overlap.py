@@ -285,10 +285,7 @@ _PENDING = State.PENDING
 def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
     seen, next_fire = _list_due_fires(job, timer, window)
     missed = [fire for fire in seen if fire.missed]
-    overlap = _choose_overlap_of_backlog(job.spec, live)
-    on_time = {fire.fire_time for fire in seen if not fire.missed} - live.planned
-    is_made_up = overlap is Overlap.SKIP and bool(on_time - {job.skipped_fire_at})
-    run_anyway = _count_catch_up_runs(job.spec, len(missed), is_made_up=is_made_up)
+    run_anyway = _count_catch_up_runs(job.spec, len(missed))
     if next_fire is not None and len(seen) == MAX_FIRES_PER_PLAN and run_anyway and seen[-1].missed:
         # The misfire policy runs only the newest missed times, and this plan has not seen all of
         # them. Leave its newest ones to the next plan, which can tell whether they are the last.
@@ -299,7 +296,7 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
         run_anyway = 0
     skipped = {fire.fire_time for fire in missed[: len(missed) - run_anyway]}
 
-    replaces = False
+    overlap, replaces = job.spec.execution_overlap, False
     running, queued, claimed = live.running, live.queued, 0
     runs = {fire.fire_time for fire in seen} - skipped - {job.skipped_fire_at}
     last_run = max(runs, default=0)
@@ -385,23 +382,8 @@ def _list_due_fires(
     return seen, fire_time
 
 
-def _choose_overlap_of_backlog(spec: JobSpec, live: LiveCounts) -> Overlap:
-    """Return the policy for fire times that are due together, as after an outage.
-
-    Those of an idle job take turns unless it states ``skip``, because its children may wait for any
-    of them. The runs of a child meet the policy only later, when their parents release them.
-    """
-    overlap, is_idle = spec.execution_overlap, not (live.running or live.queued)
-    if overlap is Overlap.SKIP and is_idle and not spec.after:
-        return spec.trigger_overlap
-    return overlap
-
-
-def _count_catch_up_runs(spec: JobSpec, missed: int, *, is_made_up: bool) -> int:
-    """With ``is_made_up``, a run is on time, and would be skipped if a missed one came first."""
+def _count_catch_up_runs(spec: JobSpec, missed: int) -> int:
     match spec.misfire.policy:
-        case MisfirePolicy.LATEST if is_made_up:
-            return 0
         case MisfirePolicy.LATEST:
             return min(missed, 1)
         case MisfirePolicy.ALL:
