@@ -2,10 +2,12 @@
 
 import pytest
 
-from tests.support.build import DAY, HOUR, MINUTE, NOW, at, every, execution, job
+from tests.support.build import DAY, HOUR, MINUTE, NOW, at, cron, every, execution, job
 from tests.support.monitors.monitors import monitor, outage
+from tests.support.tables import table
+from tests.unit.periods import facts
 from tocsin.domain.dependencies.standbys import hastens_miss, keep_timing
-from tocsin.domain.dependencies.waits import find_wait_end
+from tocsin.domain.dependencies.waits import decide, find_wait_end
 from tocsin.domain.monitors.deadlines import miss_deadline
 
 
@@ -56,3 +58,29 @@ def test_after_an_outage_a_standby_waits_as_its_monitor_says(fields, end):
     outages = [outage(NOW - HOUR, NOW), outage(NOW + MINUTE, NOW + HOUR)]
     feed = monitor("feed", every(DAY), grace=2 * MINUTE, **fields)
     assert miss_deadline(feed.spec, NOW, outages) == NOW + end * MINUTE
+
+
+EACH_MINUTE, EACH_FIFTH = cron("* * * * *"), cron("*/5 * * * *")
+
+
+@table(
+    ("parent", "ending", "child", "outcome"),
+    {
+        "the parent was still running": (EACH_MINUTE, "overlap", {}, "FOLLOW_SKIP"),
+        "Tocsin was down": (EACH_MINUTE, "misfired", {}, "FOLLOW_SKIP"),
+        "the skip travels down the chain": (EACH_MINUTE, "parent_skipped", {}, "FOLLOW_SKIP"),
+        "a failure blocks": (EACH_MINUTE, "failed", {}, "WAIT"),
+        "a person's skip blocks": (EACH_MINUTE, "skipped", {}, "WAIT"),
+        "a full queue blocks": (EACH_MINUTE, "queue_full", {}, "WAIT"),
+        "the next run would need the same time": (EACH_FIFTH, "overlap", {}, "WAIT"),
+        "the next run is an hour away": (facts.HOURLY, "overlap", {"own": facts.HOURLY}, "WAIT"),
+        "no run is to come": (EACH_MINUTE, "overlap", {"own": at(facts.T)}, "WAIT"),
+        "a retry is for that very time": (EACH_MINUTE, "overlap", {"run": facts.retried}, "WAIT"),
+    },
+)
+def test_a_frequent_child_follows_a_skip_and_waits_otherwise(parent, ending, child, outcome):
+    own = facts.job(child.get("own", EACH_MINUTE), name="mail", **facts.AFTER_PAY)
+    reader = facts.Facts(own, facts.job(parent, facts.ran(ending)), now=facts.T + 2_000)
+    decision = decide(reader, child.get("run", facts.ran)("waiting", facts.T), reader.job)
+    assert decision.outcome.name == outcome
+    assert outcome == "WAIT" or decision.wait.blocked_at is None  # That would alert as late.

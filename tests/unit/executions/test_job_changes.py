@@ -113,6 +113,7 @@ def test_a_pause_spares_only_runs_that_were_requested_during_it(trigger):
 @pytest.mark.parametrize("reason", Reason)
 def test_skipped_periods_count_as_missed_unless_a_user_decided(reason):
     counted = {"misfire", "overlap", "queue_full", "replaced", "expired", "upstream", "lost"}
+    counted.add("parent_skipped")
     run = close_execution(execution(job(), skipped_count=3), State.SKIPPED, reason, NOW + HOUR)
     assert count_missed(run) == (3 if reason in counted else 0)
     assert count_missed(replace(run, trigger=TriggerKind.MANUAL)) == 0

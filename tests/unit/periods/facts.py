@@ -71,6 +71,7 @@ _ENDINGS = runs.ENDINGS | {
     "overlap": {"state": State.SKIPPED, "reason": Reason.OVERLAP},
     "queue_full": {"state": State.SKIPPED, "reason": Reason.QUEUE_FULL},
     "not_needed": {"state": State.SKIPPED, "reason": Reason.NOT_NEEDED},
+    "parent_skipped": {"state": State.SKIPPED, "reason": Reason.PARENT_SKIPPED},
     "gave_up": {"state": State.SKIPPED, "reason": Reason.UPSTREAM},
     "waiting": _WAITS,
     "blocked": _WAITS | {"wait": ParentWait(since=T, needs=(need(period=T, blocked=True),))},

@@ -208,10 +208,11 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
         ),
     },
 )
-def test_a_success_before_the_childs_next_time_makes_up_for_a_misfire(
-    later, values, now, status, period
+@pytest.mark.parametrize("skip", ["misfired", "overlap", "parent_skipped"])
+def test_a_success_before_the_childs_next_time_makes_up_for_a_skip(
+    skip, later, values, now, status, period
 ):
-    parent = job(HOURLY, ran("misfired"), *later, **values)
+    parent = job(HOURLY, ran(skip), *later, **values)
     checked = check(parent, child=job(name="mail", **AFTER_PAY), time=T, now=now)
     assert (checked.status.name, checked.need.period) == (status, period)
     assert checked.need.since == (T if status == "AWAITED" else None)

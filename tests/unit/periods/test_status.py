@@ -75,6 +75,18 @@ def waited(minutes, extra=0):
             "skipped",
             "not_needed",
         ),
+        "a poll's next run makes up for its parent's skip": (
+            job(DAILY, ran("parent_skipped"), is_poll=True),
+            "dropped",
+            "skipped",
+            "parent_skipped",
+        ),
+        "nothing makes up for it in another job": (
+            job(DAILY, ran("parent_skipped")),
+            "open",
+            "not_done",
+            "parent_skipped",
+        ),
         "Tocsin was down": (job(DAILY, ran("misfired")), "dropped", "check", "misfire"),
         "an edit removed the run": (job(DAILY, ran("changed")), "dropped", "check", "changed"),
         "it was due when the pause began": (

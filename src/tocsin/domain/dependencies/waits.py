@@ -1,6 +1,7 @@
 """What becomes of a run that waits for its parents."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from enum import Enum, auto
 
 from msgspec.structs import replace
@@ -10,11 +11,13 @@ from tocsin.domain.dependencies.model import Need, ParentWait
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
+from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
-from tocsin.domain.periods.parents import NeedStatus, check_parents
+from tocsin.domain.periods.parents import ROUTINE_SKIPS, CheckedNeed, NeedStatus, check_parents
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_former_timezone
+from tocsin.domain.schedule.nominal_times import paired_time
 from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY
@@ -39,6 +42,8 @@ class Outcome(Enum):
     WAIT = auto()
     START = auto()
     GIVE_UP = auto()
+    FOLLOW_SKIP = auto()
+    """A parent has skipped the needed time, and the child's next run is near."""
     NOT_NEEDED = auto()
     """The child is a standby, and the monitored program has run after all."""
 
@@ -120,11 +125,13 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     misses_at = [check.check_at for check in checked if check.need.standby and check.check_at]
     only_standby = len(misses_at) == len(checked)
     until = max([*misses_at, 0 if only_standby else find_wait_end(run, job.spec, wait.since)])
+    follows_skip = any(_follows_skip(reader, run, job, check) for check in checked)
+    is_blocked = NeedStatus.BLOCKED in statuses and not follows_skip
     wait = replace(
         wait,
         until=until,
         needs=tuple(check.need for check in checked),
-        blocked_at=(wait.blocked_at or now) if NeedStatus.BLOCKED in statuses else None,
+        blocked_at=(wait.blocked_at or now) if is_blocked else None,
     )
     # A retry whose parents are being retried too does not give up at its deadline. The user asked
     # for the whole chain, however long it takes.
@@ -134,6 +141,8 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     }
     if NeedStatus.NOT_NEEDED in statuses:
         outcome = Outcome.NOT_NEEDED
+    elif follows_skip:
+        outcome = Outcome.FOLLOW_SKIP
     elif not wait.unmet and (
         _is_behind_repair(reader, job, key, wait) or _has_extra_run(reader, job, key)
     ):
@@ -149,6 +158,23 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
         outcome = Outcome.WAIT
     checks = (check.check_at for check in checked if check.check_at and not check.need.met)
     return Decision(outcome=outcome, wait=wait, check_at=min([until, *checks]))
+
+
+def _follows_skip(reader: PeriodReader, run: Execution, job: Job, check: CheckedNeed) -> bool:
+    """Whether a scheduled run is skipped like its parent's, instead of waiting in vain.
+
+    That is so if the job runs again within the hour, and then follows a later run of that parent.
+    """
+    parent, period, schedule = check.parent.subject, check.period, job.spec.schedule
+    if check.status is not NeedStatus.BLOCKED or run.trigger is not TriggerKind.SCHEDULE:
+        return False
+    if not (isinstance(parent, Job) and period and period.reason in ROUTINE_SKIPS):
+        return False
+    with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+        if schedule.always_recurs_within_hour and (following := schedule.next_after(run.fire_time)):
+            later = paired_time(schedule, parent.spec.schedule, following) or 0
+            return later > period.key.time and reader.has_format(DEFAULTS_FORMAT)
+    return False
 
 
 def _find_former_timezone(reader: PeriodReader, job: Job, key: PeriodKey) -> str | None:

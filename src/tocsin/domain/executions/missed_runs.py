@@ -49,7 +49,7 @@ def _is_user_decision(reason: Reason) -> bool:
             return True
         case Reason.UNKNOWN_OUTCOME:  # Only a failure handler's run, which is never scheduled.
             return True
-        case Reason.EXPIRED | Reason.UPSTREAM:
+        case Reason.EXPIRED | Reason.UPSTREAM | Reason.PARENT_SKIPPED:
             return False
         case Reason.MISFIRE | Reason.OVERLAP | Reason.QUEUE_FULL | Reason.REPLACED | Reason.LOST:
             return False

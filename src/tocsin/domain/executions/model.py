@@ -67,6 +67,8 @@ class Reason(StrEnum):
     LOST = "lost"
     UPSTREAM = "upstream"
     """Its parents did not succeed in time. A pending execution has it while it waits for them."""
+    PARENT_SKIPPED = "parent_skipped"
+    """A parent left out the time that it needed, and its next run will follow a later one."""
     NOT_NEEDED = "not_needed"
     """The monitor of a standby has reported the run."""
     SUPERSEDED = "superseded"

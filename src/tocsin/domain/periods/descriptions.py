@@ -37,6 +37,7 @@ _WORDS: Mapping[str, str] = {
     Reason.REQUESTED: "A user skipped it.",
     Reason.PURGED: "It was purged from its pool's queue.",
     Reason.EXPIRED: "Its run expired while it waited for its pool.",
+    Reason.PARENT_SKIPPED: "It was skipped because a parent skipped this time.",
     Reason.NOT_NEEDED: "It was not needed, because the original ran.",
     Reason.SUPERSEDED: "Another run took its place, and did not finish.",
     Reason.RESTORED: "Tocsin was restored from a backup, and this may have been done after it.",

@@ -34,6 +34,9 @@ from tocsin.domain.sources.deadlines import hold_standby
 MAX_DEPTH = 50
 """How far up a chain the cause of a wait is followed."""
 
+ROUTINE_SKIPS = frozenset({Reason.MISFIRE, Reason.OVERLAP, Reason.PARENT_SKIPPED})
+"""The reasons for which a job leaves out a time although no run of it has gone wrong."""
+
 
 class NeedStatus(Enum):
     """Whether a parent has the result that a child's run needs."""
@@ -241,12 +244,12 @@ def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: b
 def _accept_later(
     reader: PeriodReader, job: Job, key: PeriodKey, found: CheckedNeed
 ) -> CheckedNeed:
-    """Let a later success make up for a misfire of a parent of which only the latest run matters.
+    """Let a later success make up for a time that a parent skipped, if only its latest matters.
 
     It must come before the child's next time, whose own run would follow it otherwise.
     """
     need, parent, skipped = found.need, found.parent.subject, found.period
-    if not (isinstance(parent, Job) and skipped and skipped.reason is Reason.MISFIRE):
+    if not (isinstance(parent, Job) and skipped and skipped.reason in ROUTINE_SKIPS):
         return found
     if find_track(reader, parent) is not Track.LATEST:
         return found

@@ -166,6 +166,8 @@ class Period(Value, frozen=True, kw_only=True):
             return Status.CHECK
         if self.owed_since is not None or self.reason is Reason.UNKNOWN_OUTCOME:
             return Status.CHECK
+        if self.state is PeriodState.DROPPED and self.reason is Reason.PARENT_SKIPPED:
+            return Status.SKIPPED  # Only a poll's is dropped: see `has_given_up`.
         is_made_up_for = self.reason in BY_OVERLAP and not self.is_lost_to_overlap
         return Status.SKIPPED if self.was_never_due or is_made_up_for else Status.NOT_DONE
 
@@ -433,8 +435,11 @@ def has_given_up(job: Job, run: Execution) -> bool:
     """Whether a run ended without starting, although its work is still wanted.
 
     It expired in its pool, gave up on its parents, or found the queue full. A full queue does not
-    count for a run of the job's schedule, because the next one makes up for it.
+    count for a run of the job's schedule, nor a parent's skip for a poll, because the next run
+    makes up for it.
     """
+    if run.reason is Reason.PARENT_SKIPPED:
+        return not job.spec.is_poll
     if run.reason is Reason.QUEUE_FULL:
         return run.trigger is not TriggerKind.SCHEDULE or job.spec.schedule.is_on_demand
     return not run.live and run.reason in {Reason.EXPIRED, Reason.UPSTREAM}

@@ -27,6 +27,7 @@ RUN_WORDS: Final[Mapping[str, RunWords]] = {
     Reason.EXPIRED: RunWords("expired", "it waited too long for its pool"),
     Reason.LOST: RunWords("node lost", "the node was lost during the call"),
     Reason.UPSTREAM: RunWords("no result from parents", "its parents did not succeed in time"),
+    Reason.PARENT_SKIPPED: RunWords("parent skipped", "a parent skipped this time"),
     Reason.NOT_NEEDED: RunWords("not needed", "the monitor did not miss this run"),
     Reason.SUPERSEDED: RunWords(
         "superseded", "a user marked its work, or started another run for it"

@@ -86,18 +86,12 @@ def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
             "description": "The start of a chain of three jobs",
             "schedule": {"cron": "* * * * *"},
             "target": {"url": f"{echo}?delay=2s", "body": {"period": "{{ fire_time }}"}},
-            # After an outage, the jobs of a chain catch up one by one, so a child may pick a time
-            # that its parent then skips. Each parent therefore goes further back than its child.
-            "misfire": {"grace": "8m"},
-            "overlap": "allow",
         },
         {
             "name": "orders-load",
             "description": "Runs when orders-export has succeeded",
             "after": ["orders-export"],
             "target": {"url": f"{echo}?delay=1s", "body": {"period": "{{ fire_time }}"}},
-            "misfire": {"grace": "4m"},
-            "overlap": "allow",
         },
         {
             "name": "orders-report",

@@ -71,7 +71,7 @@ class ComponentStore(Protocol):
 
         Jobs that have alerted by themselves are left out: those in an incident that opened after
         ``since``, and those with undone work from that misfire on. With ``omit_made_up``, so
-        are those whose policy ``latest`` has started a later run, unless the limit is reached.
+        are those whose policy ``latest`` has planned a later run, unless the limit is reached.
         """
 
     async def count_late_runs(self, since: Millis, until: Millis, *, limit: int) -> LateRuns:

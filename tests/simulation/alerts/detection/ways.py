@@ -92,6 +92,26 @@ async def _wait_for_a_parent(site, name):
     await site.add_job(name, CRON, after=[f"parent-of-{name}"], wait="1m")
 
 
+async def _follow_a_busy_parent(site, name):
+    """Triggers keep the parent busy at each of its times, so that it has no failure of its own."""
+    parent = f"parent-of-{name}"
+
+    async def respond():
+        await asyncio.sleep(15)
+        return 200, None
+
+    async def trigger():
+        while True:
+            await site.until((site.time // PERIOD + 1) * PERIOD - 8)
+            await site.api("POST", f"/jobs/{parent}/trigger")
+            await asyncio.sleep(10)
+
+    site.receivers[parent] = respond
+    await site.add_job(parent, CRON, overlap="skip")
+    await site.add_job(name, CRON, after=[parent])
+    site.tasks.append(asyncio.create_task(trigger()))
+
+
 async def _edit_while_runs_wait(site, name):
     await site.api("PUT", f"/pools/{name}", {"concurrency": 1})
     await site.api("POST", f"/pools/{name}/pause")
@@ -115,6 +135,7 @@ JOB_WAYS = {
     Reason.REQUESTED: _stop_runs,
     Reason.EXPIRED: _starve_in_a_pool,
     Reason.UPSTREAM: _wait_for_a_parent,
+    Reason.PARENT_SKIPPED: _follow_a_busy_parent,
     Reason.CHANGED: _edit_while_runs_wait,
 }
 """What breaks a job for good."""

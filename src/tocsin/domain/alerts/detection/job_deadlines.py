@@ -35,11 +35,13 @@ _EXEMPT = frozenset(
         Reason.RESTORED,
         Reason.UNKNOWN_OUTCOME,
         Reason.MISFIRE,
+        Reason.PARENT_SKIPPED,
     }
 )
 """The reasons for skipping or cancelling a run that give its job no deadline to succeed.
 
-A misfire is among them because it has its own alert, unless a later run fires.
+A misfire is among them because it has its own alert, unless a later run fires. A run that follows
+its parent's skip leaves the work to the job's next run, which may be due only after a deadline.
 """
 
 

@@ -56,8 +56,12 @@ _HAS_ALERTED = or_(
     ),
 )
 _later = executions.alias("later").c
+# After a crash, the later run may be left out for the interrupted one, of the job or of its parent.
+_LEFT_OUT = (Reason.OVERLAP, Reason.PARENT_SKIPPED)
 _HAS_RUN_SINCE = exists().where(
-    _later.job_id == _run.job_id, _later.id > _run.id, _later.state != State.SKIPPED.value
+    _later.job_id == _run.job_id,
+    _later.id > _run.id,
+    (_later.state != State.SKIPPED.value) | _later.reason.in_(list(map(str, _LEFT_OUT))),
 )
 _OLDEST = (
     select(

@@ -144,7 +144,7 @@ def _unsuccessful(state: State) -> Select[Any]:
 _SKIPPED = _unsuccessful(State.SKIPPED)
 _LAST_SKIPPED = _SKIPPED.where(_IS_SCHEDULED).limit(1)
 _RANGES = _SKIPPED.where(_run.skipped_until.is_not(None))
-_LEFT_OPEN = (Reason.UPSTREAM, Reason.EXPIRED, Reason.QUEUE_FULL)
+_LEFT_OPEN = (Reason.UPSTREAM, Reason.EXPIRED, Reason.QUEUE_FULL, Reason.PARENT_SKIPPED)
 _NEWEST_RERUNS = _RERUNS_IN_RANGE.order_by(_run.original_fire_time.desc())
 _ALL_SOURCES = (_FIRST_RUNS.order_by(_run.id.desc()), _NEWEST_RERUNS)
 _UNSETTLED_SOURCES = (

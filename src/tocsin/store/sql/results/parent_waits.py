@@ -74,6 +74,12 @@ Choosing a batch reads all due waits, so batches of a fixed size would take quad
 MAX_SHARES = 10
 """A batch takes at most this many times a namespace's usual share of due waits."""
 
+_REASONS = {
+    Outcome.GIVE_UP: Reason.UPSTREAM,
+    Outcome.FOLLOW_SKIP: Reason.PARENT_SKIPPED,
+    Outcome.NOT_NEEDED: Reason.NOT_NEEDED,
+}
+
 wait = parent_waits.c
 
 # These statements are built once, because building them takes longer than running them.
@@ -382,9 +388,9 @@ class WaitResolver:
         return unfinished._replace(runs=others).has_remaining(ended)
 
     def _skip(self, run: Execution, decision: Decision) -> Execution:
-        record, reason = decision.wait, Reason.NOT_NEEDED
+        record, reason = decision.wait, _REASONS[decision.outcome]
         if decision.outcome is Outcome.GIVE_UP:
-            record, reason = replace(record, causes=self._trace(record.unmet)), Reason.UPSTREAM
+            record = replace(record, causes=self._trace(record.unmet))
         return close_execution(_with_wait(run, record), State.SKIPPED, reason, self._now)
 
     def _trace(self, unmet: Sequence[Need]) -> tuple[str, ...]:

@@ -1,0 +1,120 @@
+"""The children of a poll that leaves out a time, because of an outage or its previous run."""
+
+from asyncio import sleep
+
+import pytest
+
+from tests.support.stories.installation import MINUTE, STORES, simulate
+
+START = 2 * MINUTE
+PATIENT = {"wait": "10m"}
+
+
+class Chain:
+    """The poll ``sync`` runs every minute, and each further job after the one before it."""
+
+    def __init__(self, site):
+        self.site, self.takes = site, 2
+
+    async def save(self, *children):
+        self.site.receivers["sync"] = self._respond
+        await self._put("sync", {"schedule": {"cron": "* * * * *"}}, timeout="5m")
+        self.names = ["sync", "load", "report"][: len(children) + 1]
+        for parent, name, fields in zip(self.names, self.names[1:], children, strict=False):
+            await self._put(name, {"after": [parent], **fields})
+
+    async def _put(self, name, fields, **target):
+        target["url"] = f"https://app.example.com/{name}"
+        await self.site.api("PUT", f"/jobs/{name}", fields | {"target": target})
+
+    async def _respond(self):
+        await sleep(self.takes)
+        return 200, None
+
+    async def list_runs(self, name):
+        return (await self.site.api("GET", f"/jobs/{name}/executions?limit=100"))["items"]
+
+    async def list_done(self, name):
+        runs = await self.list_runs(name)
+        return sorted(run["fire_time"] for run in runs if run["state"] == "succeeded")
+
+    async def list_alerts(self):
+        incidents = await self.site.incidents()
+        return {subject["name"] for incident in incidents for subject in incident["subjects"]}
+
+
+async def restart(chain, after=40):
+    await chain.site.until(START + after)
+    await chain.site.kill("node-1")
+    await sleep(3.5 * MINUTE)
+    await chain.site.start("node-1")
+
+
+async def crash_in_a_run(chain):
+    await restart(chain, after=1)
+
+
+async def slow_run(chain):
+    await chain.site.until(START - 5)
+    chain.takes = 2.5 * MINUTE
+    await chain.site.until(START + 5)
+    chain.takes = 2
+
+
+async def trigger(chain):
+    await chain.site.until(START - 5)
+    chain.takes = 10
+    await chain.site.api("POST", "/jobs/sync/trigger")
+
+
+def run(story, store="sqlite"):
+    simulate(lambda site: story(Chain(site)), store, poll_interval="1s", claim_horizon="2s")
+
+
+@pytest.mark.slow(except_for=["sqlite-children0-restart"])
+@pytest.mark.parametrize("event", [restart, crash_in_a_run, slow_run, trigger])
+@pytest.mark.parametrize("children", [[PATIENT, PATIENT], [PATIENT | {"misfire": {"grace": "9m"}}]])
+@pytest.mark.parametrize("store", STORES)
+def test_a_chain_skips_the_same_times_without_an_alert(store, children, event):
+    async def story(chain):
+        await chain.save(*children)
+        await event(chain)
+        await chain.site.until(9.5 * MINUTE)
+        assert await chain.list_alerts() == set()
+        done = {name: await chain.list_done(name) for name in chain.names}
+        for name in chain.names[1:]:
+            assert "parent_skipped" in {run["reason"] for run in await chain.list_runs(name)}
+            assert set(done[name]) <= set(done["sync"])
+            assert done[name][-1] == "2027-01-12T00:09:00Z"
+
+    run(story, store)
+
+
+@pytest.mark.slow
+def test_a_slower_child_follows_the_next_success():
+    async def story(chain):
+        await chain.save({"schedule": {"cron": "2 * * * *"}})
+        await trigger(chain)
+        await chain.site.until(START + MINUTE)
+        assert chain.site.ledger["load"] == []
+        await sleep(20)
+        assert await chain.list_done("load") == ["2027-01-12T00:02:00Z"]
+        assert await chain.list_alerts() == set()
+
+    run(story)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fields", [{"track": "every"}, {"misfire": {"policy": "all"}}])
+def test_a_tracked_child_lists_the_time_and_a_repair_does_it(fields):
+    async def story(chain):
+        await chain.save(fields)
+        await trigger(chain)
+        await chain.site.until(START + 1.5 * MINUTE)
+        assert await chain.list_alerts() == {"undone/load"}
+        await chain.site.api("POST", "/jobs/load/repairs", {})
+        await chain.site.until(START + 2.5 * MINUTE)
+        assert len(chain.site.ledger["load"]) == 4
+        assert (await chain.site.api("GET", "/undone"))["items"] == []
+
+    run(story)
