@@ -18,7 +18,7 @@ class Chain:
 
     async def save(self, *children):
         self.site.receivers["sync"] = self._respond
-        await self._put("sync", {"schedule": {"cron": "* * * * *"}}, timeout="5m")
+        await self._put("sync", {"schedule": {"cron": "* * * * *"}}, timeout="30m")
         self.names = ["sync", "load", "report"][: len(children) + 1]
         for parent, name, fields in zip(self.names, self.names[1:], children, strict=False):
             await self._put(name, {"after": [parent], **fields})
@@ -116,5 +116,59 @@ def test_a_tracked_child_lists_the_time_and_a_repair_does_it(fields):
         await chain.site.until(START + 2.5 * MINUTE)
         assert len(chain.site.ledger["load"]) == 4
         assert (await chain.site.api("GET", "/undone"))["items"] == []
+
+    run(story)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("event", [restart, trigger])
+@pytest.mark.parametrize("cron", ["30 * * * * *", "*/15 * * * * *"], ids=["offset", "faster"])
+def test_a_child_with_its_own_times_is_quiet_and_gets_no_extra_result(cron, event):
+    async def story(chain):
+        schedule = {"cron": cron, "starts_at": "2027-01-12T00:01:00Z"}  # The parent's first run.
+        await chain.save({"schedule": schedule, "overlap": "queue"})
+        await event(chain)
+        await chain.site.until(9 * MINUTE)
+        assert await chain.list_alerts() == set()
+        runs = await chain.list_runs("load")
+        assert "parent_skipped" in {run["reason"] for run in runs}
+        for run in runs:
+            assert run["state"] != "succeeded" or run["parents"][0]["fire_time"] <= run["fire_time"]
+
+    run(story)
+
+
+@pytest.mark.slow
+def test_a_child_that_keeps_skipping_is_missed_and_names_its_parent():
+    async def story(chain):
+        rule = {"when": {"names": ["load"]}, "on": ["failed", "missed"], "channels": ["ops"]}
+        await chain.site.api("PUT", "/rules/load", rule)
+        await chain.save({"schedule": {"cron": "30 1-59/2 * * * *"}})
+        await chain.site.until(START - 5)
+        chain.takes = 15 * MINUTE
+        await chain.site.until(START + 5)
+        chain.takes = 2
+        await chain.site.until(START + 13 * MINUTE)
+        (incident,) = await chain.site.open_incidents()
+        (subject,) = incident["subjects"]
+        assert (subject["name"], subject["trouble"]) == ("load", "missed")
+        assert subject["error"].endswith("waiting for sync")
+        await chain.site.until(START + 19 * MINUTE)
+        assert chain.site.events() == ["opened", "closed"]
+
+    run(story)
+
+
+@pytest.mark.slow
+def test_a_child_that_is_paused_after_a_skip_is_not_missed():
+    async def story(chain):
+        await chain.save({})
+        await trigger(chain)
+        await chain.site.until(START + 20)
+        await chain.site.api("POST", "/jobs/load/pause")
+        await chain.site.until(START + 6.2 * MINUTE)
+        await chain.site.api("POST", "/jobs/load/resume")
+        await chain.site.until(START + 9 * MINUTE)
+        assert await chain.list_alerts() == set()
 
     run(story)

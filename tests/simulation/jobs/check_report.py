@@ -2,7 +2,15 @@
 
 from tests.support.stories.clock import MINUTE
 
-BY_TOCSIN = {"misfire", "overlap", "queue_full", "replaced", "expired", "upstream"}
+BY_TOCSIN = {
+    "misfire",
+    "overlap",
+    "queue_full",
+    "replaced",
+    "expired",
+    "upstream",
+    "parent_skipped",
+}
 
 
 def check_report(history, require):

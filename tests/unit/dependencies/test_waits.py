@@ -72,8 +72,9 @@ EACH_MINUTE, EACH_FIFTH = cron("* * * * *"), cron("*/5 * * * *")
         "a failure blocks": (EACH_MINUTE, "failed", {}, "WAIT"),
         "a person's skip blocks": (EACH_MINUTE, "skipped", {}, "WAIT"),
         "a full queue blocks": (EACH_MINUTE, "queue_full", {}, "WAIT"),
-        "the next run would need the same time": (EACH_FIFTH, "overlap", {}, "WAIT"),
-        "the next run is an hour away": (facts.HOURLY, "overlap", {"own": facts.HOURLY}, "WAIT"),
+        "the parent is slower": (EACH_FIFTH, "overlap", {}, "FOLLOW_SKIP"),
+        "the parent's next run is an hour away": (facts.HOURLY, "overlap", {}, "WAIT"),
+        "so is the child's": (EACH_MINUTE, "overlap", {"own": facts.HOURLY}, "WAIT"),
         "no run is to come": (EACH_MINUTE, "overlap", {"own": at(facts.T)}, "WAIT"),
         "a retry is for that very time": (EACH_MINUTE, "overlap", {"run": facts.retried}, "WAIT"),
     },
@@ -84,3 +85,17 @@ def test_a_frequent_child_follows_a_skip_and_waits_otherwise(parent, ending, chi
     decision = decide(reader, child.get("run", facts.ran)("waiting", facts.T), reader.job)
     assert decision.outcome.name == outcome
     assert outcome == "WAIT" or decision.wait.blocked_at is None  # That would alert as late.
+
+
+@table(
+    ("parent", "own", "fields", "minutes"),
+    {
+        "the next run and its default wait": (EACH_MINUTE, EACH_MINUTE, {}, 2),
+        "a stated wait": (EACH_MINUTE, EACH_MINUTE, {"wait": HOUR}, 61),
+        "the first run after a slower parent's next": (EACH_FIFTH, EACH_MINUTE, {}, 6),
+    },
+)
+def test_after_a_skip_a_later_run_may_take_its_whole_wait(parent, own, fields, minutes):
+    child = facts.job(own, name="mail", **facts.AFTER_PAY, **fields)
+    reader = facts.Facts(child, facts.job(parent, facts.ran("overlap")), now=facts.T + 2_000)
+    assert decide(reader, facts.ran("waiting"), reader.job).wait.until == facts.T + minutes * MINUTE

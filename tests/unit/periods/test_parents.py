@@ -218,6 +218,12 @@ def test_a_success_before_the_childs_next_time_makes_up_for_a_skip(
     assert checked.need.since == (T if status == "AWAITED" else None)
 
 
+def test_a_success_that_the_childs_next_run_needs_is_not_used_twice():
+    parent = job(HOURLY, ran("misfired"), ran("succeeded", C), **LATEST)
+    child = job(cron("30 * * * *"), name="mail", **AFTER_PAY)
+    assert check(parent, child=child, time=T + 30 * MINUTE).status.name == "BLOCKED"
+
+
 def test_a_later_success_does_not_make_up_for_a_failure():
     parent = job(HOURLY, ran("failed"), ran("succeeded", C), **LATEST)
     assert check(parent, child=job(name="mail", **AFTER_PAY), time=T).status.name == "BLOCKED"

@@ -37,6 +37,7 @@ _OUTPUT_LINES = 10
 _REASONS = {
     "superseded": "a user marked its period, or started another run for it",
     "replaced": "the job's next run took its place",
+    "parent_skipped": "a parent skipped this time, after an overlap or a misfire",
     "not_needed": "the original of a standby has run",
     "restored": "Tocsin was restored from a backup, after which this may have run",
 }

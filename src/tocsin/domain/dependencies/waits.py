@@ -17,7 +17,6 @@ from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.parents import ROUTINE_SKIPS, CheckedNeed, NeedStatus, check_parents
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_former_timezone
-from tocsin.domain.schedule.nominal_times import paired_time
 from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY
@@ -43,7 +42,7 @@ class Outcome(Enum):
     START = auto()
     GIVE_UP = auto()
     FOLLOW_SKIP = auto()
-    """A parent has skipped the needed time, and the child's next run is near."""
+    """A parent has skipped the needed time, and the next runs of both jobs are near."""
     NOT_NEEDED = auto()
     """The child is a standby, and the monitored program has run after all."""
 
@@ -125,11 +124,11 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     misses_at = [check.check_at for check in checked if check.need.standby and check.check_at]
     only_standby = len(misses_at) == len(checked)
     until = max([*misses_at, 0 if only_standby else find_wait_end(run, job.spec, wait.since)])
-    follows_skip = any(_follows_skip(reader, run, job, check) for check in checked)
-    is_blocked = NeedStatus.BLOCKED in statuses and not follows_skip
+    skip_end = max((_find_end_of_skip(reader, run, job, one) or 0 for one in checked), default=0)
+    is_blocked = NeedStatus.BLOCKED in statuses and not skip_end
     wait = replace(
         wait,
-        until=until,
+        until=skip_end or until,
         needs=tuple(check.need for check in checked),
         blocked_at=(wait.blocked_at or now) if is_blocked else None,
     )
@@ -141,7 +140,7 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     }
     if NeedStatus.NOT_NEEDED in statuses:
         outcome = Outcome.NOT_NEEDED
-    elif follows_skip:
+    elif skip_end:
         outcome = Outcome.FOLLOW_SKIP
     elif not wait.unmet and (
         _is_behind_repair(reader, job, key, wait) or _has_extra_run(reader, job, key)
@@ -160,21 +159,27 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     return Decision(outcome=outcome, wait=wait, check_at=min([until, *checks]))
 
 
-def _follows_skip(reader: PeriodReader, run: Execution, job: Job, check: CheckedNeed) -> bool:
-    """Whether a scheduled run is skipped like its parent's, instead of waiting in vain.
+def _find_end_of_skip(
+    reader: PeriodReader, run: Execution, job: Job, check: CheckedNeed
+) -> Millis | None:
+    """If a run is skipped like its parent's, return by when a later one should have started.
 
-    That is so if the job runs again within the hour, and then follows a later run of that parent.
+    That is so for a scheduled run if both jobs run again within the hour. The later run is the one
+    that comes an interval of the parent later, and it may take its whole wait.
     """
-    parent, period, schedule = check.parent.subject, check.period, job.spec.schedule
+    parent, period = check.parent.subject, check.period
     if check.status is not NeedStatus.BLOCKED or run.trigger is not TriggerKind.SCHEDULE:
-        return False
+        return None
     if not (isinstance(parent, Job) and period and period.reason in ROUTINE_SKIPS):
-        return False
+        return None
+    own, theirs, later = job.spec.schedule, parent.spec.schedule, None
     with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-        if schedule.always_recurs_within_hour and (following := schedule.next_after(run.fire_time)):
-            later = paired_time(schedule, parent.spec.schedule, following) or 0
-            return later > period.key.time and reader.has_format(DEFAULTS_FORMAT)
-    return False
+        are_frequent = own.always_recurs_within_hour and theirs.always_recurs_within_hour
+        if are_frequent and (following := theirs.next_after(period.key.time)):
+            later = own.next_after(run.fire_time + following - period.key.time - 1)
+    if later is None or not reader.has_format(DEFAULTS_FORMAT):
+        return None
+    return find_wait_end(replace(run, due=later), job.spec, later)
 
 
 def _find_former_timezone(reader: PeriodReader, job: Job, key: PeriodKey) -> str | None:

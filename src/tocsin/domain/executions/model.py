@@ -68,7 +68,7 @@ class Reason(StrEnum):
     UPSTREAM = "upstream"
     """Its parents did not succeed in time. A pending execution has it while it waits for them."""
     PARENT_SKIPPED = "parent_skipped"
-    """A parent left out the time that it needed, and its next run will follow a later one."""
+    """A parent left out the time that it needed, and a later run will follow a later time."""
     NOT_NEEDED = "not_needed"
     """The monitor of a standby has reported the run."""
     SUPERSEDED = "superseded"

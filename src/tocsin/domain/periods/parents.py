@@ -246,7 +246,7 @@ def _accept_later(
 ) -> CheckedNeed:
     """Let a later success make up for a time that a parent skipped, if only its latest matters.
 
-    It must come before the child's next time, whose own run would follow it otherwise.
+    It must come before the one that the child's next run needs, so that no result is used twice.
     """
     need, parent, skipped = found.need, found.parent.subject, found.period
     if not (isinstance(parent, Job) and skipped and skipped.reason in ROUTINE_SKIPS):
@@ -255,7 +255,8 @@ def _accept_later(
         return found
     end = MAX_INSTANT
     with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-        end = job.spec.schedule.next_after(key.time) or end
+        if following := job.spec.schedule.next_after(key.time):
+            end = paired_time(job.spec.schedule, parent.spec.schedule, following) or following
     keys, _ = reader.find_keys(parent, skipped.key.time + 1, min(end - 1, reader.now), limit=50)
     later = reader.load_periods(parent, sorted(key for key in keys if key.is_regular)).values()
     if done := next((period for period in later if period.state is PeriodState.DONE), None):

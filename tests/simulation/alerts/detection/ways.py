@@ -97,17 +97,17 @@ async def _follow_a_busy_parent(site, name):
     parent = f"parent-of-{name}"
 
     async def respond():
-        await asyncio.sleep(15)
+        await asyncio.sleep(50)
         return 200, None
 
     async def trigger():
         while True:
-            await site.until((site.time // PERIOD + 1) * PERIOD - 8)
+            await site.until((site.time // PERIOD + 1) * PERIOD - 40)
             await site.api("POST", f"/jobs/{parent}/trigger")
-            await asyncio.sleep(10)
+            await asyncio.sleep(50)
 
     site.receivers[parent] = respond
-    await site.add_job(parent, CRON, overlap="skip")
+    await site.add_job(parent, CRON, timeout="1m", overlap="skip")
     await site.add_job(name, CRON, after=[parent])
     site.tasks.append(asyncio.create_task(trigger()))
 

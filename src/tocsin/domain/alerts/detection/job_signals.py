@@ -31,7 +31,7 @@ EXPLANATIONS: Mapping[Reason | None, str] = {
     Reason.REPLACED: "replaced by the next run before it succeeded",
     Reason.OVERLAP: "skipped because the previous run had not finished",
     Reason.QUEUE_FULL: "skipped because too many runs were queued",
-    Reason.PARENT_SKIPPED: "skipped because a parent skipped this time",
+    Reason.PARENT_SKIPPED: "a parent had skipped that time",
     Reason.REQUESTED: "the run was cancelled",
     Reason.CHANGED: "the run was cancelled when the job was changed",
     Reason.EXPIRED: "the run expired while it waited for its pool",

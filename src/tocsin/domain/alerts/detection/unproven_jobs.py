@@ -144,7 +144,9 @@ def _list_times(
             yield _Time(ended, run)
         elif ended < pending_from and not _is_due_to_outage(run, history.outages):
             # The job's own alert for a lost period says more, so wait for that one's deadline.
-            lost = budget.loss_deadline(LostPeriods(due=run.due, ended_at=ended), running=False)
+            lost = budget.loss_deadline(
+                LostPeriods(due=run.due, ended_at=ended), run, running=False
+            )
             yield _Time(lost if needs_deadline(run) else ended + GRACE, run)
 
 

@@ -49,6 +49,7 @@ _LEAVES_WORK_UNDONE = (
     Reason.MISFIRE,
     Reason.EXPIRED,
     Reason.UPSTREAM,
+    Reason.PARENT_SKIPPED,
     Reason.REPLACED,
     Reason.LOST,
 )
