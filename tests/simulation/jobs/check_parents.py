@@ -9,6 +9,7 @@ from tests.support.stories.clock import HOUR
 AT_ONCE = 3
 CATCH_UP = 5 * 60
 ROUNDING = 0.001
+LEFT_OUT = {"misfire", "overlap", "parent_skipped"}
 
 
 def check_parents(history, require):
@@ -22,7 +23,8 @@ def check_parents(history, require):
             needs = _list_needs(history, definitions[-1], run, until)
             ends = [_succeeded_at(runs) for runs in needs if runs is not None]
             if ends and run.calls:
-                met = max(ends) <= run.started + INSTANT
+                counted = (_add_later_runs(history, runs) for runs in needs if runs is not None)
+                met = max(map(_succeeded_at, counted)) <= run.started + INSTANT
                 require("call before a parent's success", met, until, job, run)
             if None not in needs and all(found == definitions[0] for found in definitions):
                 _check_wait(history, job, run, max(ends), until, require)
@@ -57,6 +59,16 @@ def _find_needed_runs(parent, run, until):
     ):
         return None
     return [found for found in parent.runs if abs(found.period - periods[-1]) < INSTANT]
+
+
+def _add_later_runs(history, runs):
+    """A later success may count for a time that a parent has left out, unless it is tracked."""
+    if not runs or runs[0].reason not in LEFT_OUT:
+        return runs
+    parent = next(job for job in history.jobs.values() if runs[0] in job.runs)
+    if all(one.get("track") == "every" for one in parent.definition.during(runs[0].created, inf)):
+        return runs
+    return [run for run in parent.runs if run.period >= runs[0].period]
 
 
 def _succeeded_at(runs):
