@@ -172,3 +172,19 @@ def test_a_child_that_is_paused_after_a_skip_is_not_missed():
         assert await chain.list_alerts() == set()
 
     run(story)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cron", ["0 3 * * *", "*/30 * * * *"])
+@pytest.mark.parametrize("own", [{}, {"schedule": {"cron": "*/2 * * * *"}}], ids=["follows", "own"])
+def test_a_skip_is_forgotten_if_the_parent_then_gets_another_schedule(cron, own):
+    async def story(chain):
+        await chain.save(own)
+        await trigger(chain)
+        await chain.site.until(START + 20)
+        await chain.site.api("PATCH", "/jobs/sync", {"schedule": {"cron": cron}})
+        await chain.site.until(START + 19 * MINUTE)
+        assert await chain.list_alerts() == set()
+        assert len(chain.site.ledger["load"]) == (10 if own else 1)
+
+    run(story)

@@ -16,7 +16,7 @@ from tocsin.domain.dependencies.pairing import (
     scheduled_from,
 )
 from tocsin.domain.executions.model import Reason
-from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.instant import HOUR, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, Track
 from tocsin.domain.monitors.deadlines import miss_deadline
 from tocsin.domain.monitors.due_times import run_deadline
@@ -36,6 +36,8 @@ MAX_DEPTH = 50
 
 ROUTINE_SKIPS = frozenset({Reason.MISFIRE, Reason.OVERLAP, Reason.PARENT_SKIPPED})
 """The reasons for which a job leaves out a time although no run of it has gone wrong."""
+
+_RUNS_READ = 50
 
 
 class NeedStatus(Enum):
@@ -179,7 +181,22 @@ def _pair_across_edit(reader: PeriodReader, need: Need, parent: LinkedParent) ->
         days = job.spec.schedule.days
         if later.runs or later.state is PeriodState.IN_PROGRESS or (days and days.moves_runs):
             return replace(need, since=None)
-    return replace(need, period=need.since, since=None)
+    return replace(need, period=_pass_over_skips(reader, job, need.since or 0), since=None)
+
+
+def _pass_over_skips(reader: PeriodReader, job: Job, last: Millis) -> Millis:
+    """Return a poll's time before those that it has left out up to ``last``, if nobody owes them.
+
+    No run follows them that could make up for them. ``last`` itself is returned otherwise.
+    """
+    key = PeriodKey(last)
+    if reader.load_periods(job, [key])[key].reason not in ROUTINE_SKIPS:
+        return last
+    if key in reader.list_entries(job):
+        return last
+    keys, _ = reader.find_keys(job, last - HOUR + 1, last - 1, limit=_RUNS_READ)
+    earlier = reader.load_periods(job, [key for key in keys if key.is_regular]).values()
+    return max((one.key.time for one in earlier if one.reason not in ROUTINE_SKIPS), default=last)
 
 
 def _pair_inherited(
@@ -257,7 +274,8 @@ def _accept_later(
     with suppress(ValueError):  # An unknown time zone must not fail the transaction.
         if following := job.spec.schedule.next_after(key.time):
             end = paired_time(job.spec.schedule, parent.spec.schedule, following) or following
-    keys, _ = reader.find_keys(parent, skipped.key.time + 1, min(end - 1, reader.now), limit=50)
+    last = min(end - 1, reader.now)
+    keys, _ = reader.find_keys(parent, skipped.key.time + 1, last, limit=_RUNS_READ)
     later = reader.load_periods(parent, sorted(key for key in keys if key.is_regular)).values()
     if done := next((period for period in later if period.state is PeriodState.DONE), None):
         return CheckedNeed(replace(need, period=done.key.time), found.parent, NeedStatus.MET, done)
