@@ -68,19 +68,11 @@ def _check_bulk(history, action, require):
     if action.operation == BULK[0] and not action.body.get("paused"):
         failed = _failed_periods(history, action)
         repeats = action.body.get("repeat_uncertain")
-        expected = [found for found in failed if repeats or not _needs_a_check(*found, at)]
+        expected = [found for found in failed if repeats or not is_uncertain(*found, at)]
         require("bulk retry overlooks runs", counts["found"] >= len(expected), at, *expected)
         # A period that may be left out is either retried or counted.
         met = counts["found"] + counts["uncertain"] >= len(failed)
         require("bulk retry hides uncertain runs", met, at, *failed)
-
-
-def _needs_a_check(job, period, at):
-    """Whether a call for a period may have worked, or a later extra run may do its work."""
-    extra = (run for run in job.runs if run.listed["trigger"] == "manual" and run.calls)
-    return is_uncertain(job, period, at) or any(
-        period < run.created < at and (run.state != "failed" or run.ended > at) for run in extra
-    )
 
 
 def _failed_periods(history, action):
