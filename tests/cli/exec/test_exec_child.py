@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.exec.lab import PROGRAMS, Lab, make_fifo, python
-from tests.support.processes.process import wait_until
+from tests.support.processes.process import WAIT_TIMEOUT, wait_until
 from tests.unit.cli.fake_api import FakeApi, api_fixture
 
 pytestmark = pytest.mark.slow
@@ -154,10 +154,11 @@ def test_signals_and_open_files_are_those_of_the_caller(lab: Lab, tmp_path: Path
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGUSR1])
 def test_signals_are_passed_on(lab: Lab, number: int) -> None:
     program = (
-        "import signal, sys\n"
+        "import signal, sys, time\n"
         f"signal.signal({int(number)}, lambda *_: sys.exit(42))\n"
         "print('ready', flush=True)\n"
-        "signal.pause()"
+        # `signal.pause` would miss a signal that comes just before it.
+        f"for _ in range({int(WAIT_TIMEOUT * 20)}): time.sleep(0.05)"
     )
     with lab.start(*python(program)) as running:
         assert running.stdout is not None

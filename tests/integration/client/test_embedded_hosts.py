@@ -178,7 +178,10 @@ def test_the_scheduler_process_of_the_manual_outlasts_web_workers(tmp_path, endi
     port, site = free_port(), f"127.0.0.1:{free_port()}"
     recipe = recipe.replace("8090", str(port)).replace("(): ...", SLOW_FUNCTION)
     # A program that exits on SIGTERM stops its node while the interpreter shuts down.
-    waiting = "import signal, sys; signal.signal(15, lambda *_: sys.exit()); signal.pause()"
+    waiting = (
+        "import signal, sys, time; signal.signal(15, lambda *_: sys.exit())\n"
+        "    while True: time.sleep(0.05)"
+    )
     (tmp_path / "scheduler.py").write_text(
         recipe.replace(".run()", ending.replace("input()", waiting))
     )
