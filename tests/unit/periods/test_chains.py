@@ -99,9 +99,24 @@ def test_a_span_reaches_to_the_parents_next_time(parent, times, spans):
 @table(
     ("own", "parents", "period", "times"),
     {
-        "a child moved earlier": ("previous", "next", "04-27T06:00", ["04-24T07:00"]),
-        "a child moved later": ("next", "previous", "04-24T06:00", ["04-27T07:00"]),
-        "no run is moved": ("previous", "next", "03-25T06:00", ["03-25T07:00"]),
+        "a child that is moved before its parent still belongs to that period": (
+            "previous",
+            "next",
+            "04-27T06:00",
+            ["04-24T07:00"],
+        ),
+        "a child that is moved after its parent still belongs to that period": (
+            "next",
+            "previous",
+            "04-24T06:00",
+            ["04-27T07:00"],
+        ),
+        "on a business day the child's run of that day belongs to it": (
+            "previous",
+            "next",
+            "03-25T06:00",
+            ["03-25T07:00"],
+        ),
     },
 )
 def test_a_span_follows_runs_that_calendars_move_apart(own, parents, period, times):

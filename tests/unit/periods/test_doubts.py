@@ -126,7 +126,12 @@ def test_the_newest_doubt_counts_unless_an_older_one_needs_a_check(first, found)
             SINCE | LATEST,
             False,
         ),
-        "only a window can cover it": (FAILED, ran("timed_out", C, since=T - 1), EVERY, False),
+        "a job without windows does other work in each run": (
+            FAILED,
+            ran("timed_out", C, since=T - 1),
+            EVERY,
+            False,
+        ),
         "a skipped period needs no check": (
             ran("overlap"),
             ran("timed_out", C, since=T - 1),
@@ -168,8 +173,18 @@ MONDAY, LAST_WEEK = at("01-11T00:00"), T - 7 * DAY
         "with windows, only the window decides": (DAILY, SINCE, C, False),
         "a dated trigger counts until the next time": (DAILY, DATED, TOMORROW - 1, True),
         "from the next time on, it sends a later date": (DAILY, DATED, TOMORROW, False),
-        "an edit's second time keeps the date": (daily(8), DATED, TOMORROW + 2 * HOUR - 1, True),
-        "the date ends at the time after that one": (daily(8), DATED, TOMORROW + 2 * HOUR, False),
+        "a time that an edit adds to the same day does not end its date": (
+            daily(8),
+            DATED,
+            TOMORROW + 2 * HOUR - 1,
+            True,
+        ),
+        "after such an edit the date ends at the next day's time": (
+            daily(8),
+            DATED,
+            TOMORROW + 2 * HOUR,
+            False,
+        ),
         "an unknown zone sets no end": (UNKNOWN_ZONE, DATED | STRICT | EVERY, T + 9 * DAY, True),
         "if calls never repeat, the whole day counts": (DAILY, STRICT, T - 6 * HOUR, True),
         "the day before is other work": (DAILY, STRICT, T - 6 * HOUR - 1, False),
@@ -268,7 +283,7 @@ MOVED = {
             SECOND_RUN - 1,
             SECOND_RUN - 1,
         ),
-        "a result lost in a restore": (
+        "a run whose result a restore has lost may have done it": (
             [ran("restored", SECOND_RUN)],
             EVERY,
             NOW,
@@ -276,7 +291,12 @@ MOVED = {
         ),
         "a clear failure has done nothing": ([ran("failed", SECOND_RUN)], EVERY, NOW, None),
         "an untracked job needs no check": ([ran("succeeded", SECOND_RUN)], LATEST, NOW, None),
-        "windows do not overlap": ([ran("succeeded", SECOND_RUN)], SINCE, NOW, None),
+        "a job with windows repeats no work after an edit": (
+            [ran("succeeded", SECOND_RUN)],
+            SINCE,
+            NOW,
+            None,
+        ),
         "a mark as done counts": (
             [],
             EVERY | {"marks": marked("done", SECOND_RUN, at=NOW)},
@@ -350,7 +370,12 @@ def test_an_uncertain_periods_own_call_is_no_other_run(others, upgraded_at, has_
             True,
         ),
         "a later window counts": ("failed", {}, triggered("succeeded", C, since=YESTERDAY), True),
-        "the mark is added to an earlier doubt": ("timed_out", EVERY, triggered("succeeded"), True),
+        "a period that a timeout has put in doubt is marked too": (
+            "timed_out",
+            EVERY,
+            triggered("succeeded"),
+            True,
+        ),
         "a done period needs no mark": ("succeeded", {}, triggered("succeeded"), False),
         "a blocked run must not call again": (
             "blocked",
@@ -359,10 +384,25 @@ def test_an_uncertain_periods_own_call_is_no_other_run(others, upgraded_at, has_
             True,
         ),
         "a job that may repeat keeps waiting": ("blocked", EVERY, triggered("succeeded"), False),
-        "a waiting run would call again": ("waiting", STRICT, triggered("succeeded", T + 1), True),
-        "a trigger at its time is not later": ("waiting", STRICT, triggered("succeeded", T), False),
-        "an earlier run leaves it alone": ("waiting", STRICT, triggered("succeeded", T - 1), False),
-        "an untracked run would vanish unlisted": (
+        "the mark replaces a waiting run that would repeat the call": (
+            "waiting",
+            STRICT,
+            triggered("succeeded", T + 1),
+            True,
+        ),
+        "only a trigger after its time replaces the waiting run": (
+            "waiting",
+            STRICT,
+            triggered("succeeded", T),
+            False,
+        ),
+        "a trigger from before its time does not replace the waiting run": (
+            "waiting",
+            STRICT,
+            triggered("succeeded", T - 1),
+            False,
+        ),
+        "an untracked job's waiting run stays, as no list would show its removal": (
             "waiting",
             STRICT | LATEST,
             triggered("succeeded"),

@@ -72,10 +72,15 @@ def effect(record, schedule=None, now=NOW, **values):
         "a cancelled job gets its times back": (job(**CANCELLED), ACTIVE, True, True),
         "a pause moves nothing": (job(), PAUSED, False, False),
         "staying paused changes nothing": (job(**PAUSED), {}, False, False),
-        "a resume meets the undone work": (job(**PAUSED), ACTIVE, False, True),
+        "a resume may have to warn of undone work": (job(**PAUSED), ACTIVE, False, True),
         "a deletion forgets the undone work": (job(), DELETED, False, True),
         "a one-off job is tracked by default": (job(ONCE), {"schedule": DAILY}, True, True),
-        "an untracked call may move": (job(ONCE, **LATEST), {"schedule": DAILY}, True, False),
+        "moving an untracked one-off job needs no warning": (
+            job(ONCE, **LATEST),
+            {"schedule": DAILY},
+            True,
+            False,
+        ),
         "the new definition makes it tracked": (
             job(ONCE, **LATEST),
             {"schedule": build.at(NOON)} | STRICT,
@@ -83,7 +88,12 @@ def effect(record, schedule=None, now=NOW, **values):
             True,
         ),
         "a move may repeat the call": (job(ONCE, **STRICT), {"schedule": DAILY}, True, True),
-        "a cancellation may follow the call": (job(ONCE, **STRICT), CANCELLED, False, True),
+        "a cancellation may come too late to prevent the call": (
+            job(ONCE, **STRICT),
+            CANCELLED,
+            False,
+            True,
+        ),
         "an unchanged one-off job has no effect": (job(ONCE, **STRICT), {}, False, False),
     },
 )
@@ -181,11 +191,17 @@ def test_an_edit_back_into_the_future_restores_lost_runs(new, restored):
         "a run moved into the past takes no skip": (daily(12), {}, daily(8), None, NOON),
         "another frequency has no matching run": (daily(12), {}, HOURLY, None, NOON),
         "a one-off time takes no skip": (daily(12), {}, build.at(EVENING), None, NOON),
-        "a later date is wanted": (cron("0 12 * * TUE"), {}, cron("0 12 * * WED"), None, NOON),
+        "a move to a later date is a postponement, so the skip ends": (
+            cron("0 12 * * TUE"),
+            {},
+            cron("0 12 * * WED"),
+            None,
+            NOON,
+        ),
         "a one-off job's skip is not carried over": (build.at(NOON), EVERY, daily(18), None, None),
         "a skip due now is used up": (daily(9), {"skipped_fire_at": NOW}, daily(18), None, None),
         "a past skip is used up": (DAILY, {"skipped_fire_at": T}, daily(18), None, None),
-        "a run on an earlier date is wanted": (
+        "the skip does not follow to an earlier date": (
             cron("0 6 * * THU"),
             {"skipped_fire_at": T + 2 * DAY},
             cron("0 6 * * WED"),
@@ -236,9 +252,19 @@ def test_a_change_of_a_one_off_job_tells_of_the_call_that_it_has_made(run, value
             Effect("today", (T, NOON), [NOON]),
         ),
         "a job that may repeat is not held": (ON_DEMAND, EVERY, daily(12), NOTHING),
-        "today's run was to come": (daily(18), STRICT, daily(12), Effect("today", (T, NOON), [])),
-        "a test run holds no month back": (cron("0 6 20 * *"), STRICT, cron("0 6 21 * *"), NOTHING),
-        "the month had no run to come": (
+        "a run that was to come today only gets a warning": (
+            daily(18),
+            STRICT,
+            daily(12),
+            Effect("today", (T, NOON), []),
+        ),
+        "an extra run on another day does not hold back the month's planned run": (
+            cron("0 6 20 * *"),
+            STRICT,
+            cron("0 6 21 * *"),
+            NOTHING,
+        ),
+        "a run that the edit adds to the extra run's month is held": (
             cron("0 6 20 6 *"),
             STRICT,
             cron("0 6 13 * *"),

@@ -3,6 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
+from tests.support.tables import table
 from tests.unit.periods.facts import NOW, YESTERDAY, T, job, key_of, ran, retried, triggered
 from tocsin.domain.jobs.parameters import Parameter
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, params_variant, period_key
@@ -27,7 +28,15 @@ def test_a_key_and_its_id_lead_to_each_other(key, text):
     assert key.is_regular is (text == "p5")
 
 
-@pytest.mark.parametrize("text", ["", "5", "p5_trigger", "p-5"])
+@table(
+    "text",
+    {
+        "an empty text names no time": "",
+        "a time needs the prefix p": "5",
+        "a trigger is named by its UUID": "p5_trigger",
+        "a time is not negative": "p-5",
+    },
+)
 def test_other_text_is_no_id(text):
     assert PeriodKey.from_id(text) is None
 

@@ -57,7 +57,7 @@ def test_the_newest_times_of_a_range_include_its_ends(first, last, limit, times)
         "each schedule gives its own times": (daily(6, 7), T + HOUR, T, [0, 1, 2, 3]),
         "the old one includes the edit's instant": (daily(6), T + HOUR, T, [0, 2, 3]),
         "the new one applies after the edit": (daily(6, 7), T + HOUR - 1, T, [0, 1, 2, 3]),
-        "a later edit adds no times": (daily(6, 12), TOMORROW, T, [0]),
+        "up to the edit only the old schedule gives times": (daily(6, 12), TOMORROW, T, [0]),
         "a range after the edit has only new times": (daily(6), T, NOW, [3]),
         "an unknown zone gives no times": (UNKNOWN_ZONE, T + HOUR, T, [2, 3]),
     },

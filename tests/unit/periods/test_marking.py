@@ -62,7 +62,12 @@ def select(record, kind, key=T):
         "a mark shows that it exists": (job(marks=marked("skipped", H1)), "done", H1, True),
         "an entry shows that it exists": (job(entries=keys(H1)), "done", H1, True),
         "an old schedule's time exists": (job(past=[PastSchedule(NOW, HOURLY)]), "done", H1, True),
-        "a time moved back exists": (job(past=[PastSchedule(NOW, daily(7))]), "done", T, True),
+        "a past time of the present schedule exists too": (
+            job(past=[PastSchedule(NOW, daily(7))]),
+            "done",
+            T,
+            True,
+        ),
     },
 )
 def test_a_mark_changes_a_period_that_has_neither_succeeded_nor_that_mark(

@@ -67,7 +67,7 @@ def paused(began_at, ended_at):
         "a run at its limit no longer counts": (monitor(**going(T)), T + HOUR, "open", "missed"),
         "a run past its limit no longer counts": (monitor(**going(T)), NOW, "open", "missed"),
         "a second start may still do it": (monitor(**going(T, NOW)), NOW, "in_progress", "running"),
-        "an earlier run is still going": (
+        "no run is missed while the previous one is within its limit": (
             monitor(**going(T - 30 * MINUTE)),
             MISSED,
             "in_progress",
@@ -113,13 +113,13 @@ def paused(began_at, ended_at):
             "done",
             "succeeded",
         ),
-        "the old schedule includes the edit's instant": (
+        "a new time at the edit's instant was not yet due": (
             monitor(past=[PastSchedule(T, daily(5))]),
             NOW,
             "unknown",
             "schedule_changed",
         ),
-        "a later edit invents no miss": (
+        "a time that only a later schedule has is not missed": (
             monitor(past=[PastSchedule(NOW, daily(5))]),
             NOW,
             "unknown",
@@ -175,7 +175,13 @@ def test_there_are_no_periods_without_times_or_a_monitor(record, times):
     ("record", "endings", "state", "reason", "decider"),
     {
         "a sole standby does it": (monitor(), "succeeded", "done", "standby", "spare0"),
-        "all standbys succeeded": (monitor(), "succeeded succeeded", "done", "standby", "spare0"),
+        "it is done once each standby has succeeded": (
+            monitor(),
+            "succeeded succeeded",
+            "done",
+            "standby",
+            "spare0",
+        ),
         "one failure leaves it undone": (monitor(), "succeeded failed", "open", "missed", None),
         "the first running standby decides": (
             monitor(),
@@ -184,7 +190,7 @@ def test_there_are_no_periods_without_times_or_a_monitor(record, times):
             "standby",
             "spare1",
         ),
-        "the monitor may still report": (
+        "a waiting standby decides nothing within the grace period": (
             monitor(grace=DAY),
             "waiting",
             "in_progress",

@@ -96,17 +96,35 @@ def test_the_state_of_the_parents_period_decides_a_need(parent, status):
     assert checked.need.blocked is (status == "BLOCKED")
 
 
-@pytest.mark.parametrize(
+@table(
     ("parent", "recorded", "status"),
-    [
-        (job(**EXPIRED), need(period=T, met=True), "MET"),
-        (job(**EXPIRED), need(period=T), "BLOCKED"),
-        (job(**EXPIRED), need(period=YESTERDAY, met=True), "BLOCKED"),
-        (job(DAILY, ran("failed")), need(period=T, met=True), "BLOCKED"),
-        (job(ON_DEMAND), need(since=C - DAY + 1, met=True), "MET"),
-    ],
+    {
+        "a met need outlasts the parent's history": (
+            job(**EXPIRED),
+            need(period=T, met=True),
+            "MET",
+        ),
+        "expired history does not meet an unmet need": (job(**EXPIRED), need(period=T), "BLOCKED"),
+        "a need that was met for another period says nothing about this one": (
+            job(**EXPIRED),
+            need(period=YESTERDAY, met=True),
+            "BLOCKED",
+        ),
+        "a failure that is on record outranks a met need": (
+            job(DAILY, ran("failed")),
+            need(period=T, met=True),
+            "BLOCKED",
+        ),
+        "a met need outlasts an unscheduled parent's history too": (
+            job(ON_DEMAND),
+            need(since=C - DAY + 1, met=True),
+            "MET",
+        ),
+    },
 )
-def test_a_need_that_was_met_outlasts_the_parents_history(parent, recorded, status):
+def test_a_met_need_counts_only_for_its_period_and_until_the_parent_fails_it(
+    parent, recorded, status
+):
     assert check(parent, recorded=[recorded]).status.name == status
 
 
@@ -189,8 +207,20 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
         "an earlier success does not count": ([ran("succeeded", T - 1)], LATEST, NOW, "AWAITED", T),
         "an extra run does not count": ([triggered("succeeded")], LATEST, NOW, "AWAITED", T),
         "a paused parent has no run to come": ([], LATEST | PAUSED, NOW, "BLOCKED", T),
-        "one more run is to come in time": ([], LATEST, TOMORROW - HOUR - 1, "AWAITED", T),
-        "no run is to come in time": ([], LATEST, TOMORROW - HOUR, "BLOCKED", T),
+        "the child waits for a run that is due before its own next time": (
+            [],
+            LATEST,
+            TOMORROW - HOUR - 1,
+            "AWAITED",
+            T,
+        ),
+        "it is blocked once no run is due before its own next time": (
+            [],
+            LATEST,
+            TOMORROW - HOUR,
+            "BLOCKED",
+            T,
+        ),
         "a running call may succeed": ([ran("running", C)], LATEST, TOMORROW - HOUR, "AWAITED", T),
         "a success just before the next time counts": (
             [ran("succeeded", TOMORROW - 1)],
@@ -281,16 +311,16 @@ def test_a_standby_waits_while_reports_may_be_delayed():
     assert checked.status.name == "PENDING"
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "due_at", "minutes"),
-    [
-        (DAILY, C, 10),
-        (every(HOUR), None, 10),
-        (every(HOUR), T, 10),
-        (every(HOUR), T + 20 * MINUTE, 30),
-        (every(HOUR), T - 40 * MINUTE, 30),
-        (every(7 * HOUR), C, 70),
-    ],
+    {
+        "fixed times give the period's own time plus ten minutes of grace": (DAILY, C, 10),
+        "an interval without a due time counts from the standby's time": (every(HOUR), None, 10),
+        "a report that is due at the standby's time gets its grace": (every(HOUR), T, 10),
+        "a report that is due later is awaited": (every(HOUR), T + 20 * MINUTE, 30),
+        "an overdue interval is followed to its next due time": (every(HOUR), T - 40 * MINUTE, 30),
+        "a long interval's next due time is awaited too": (every(7 * HOUR), C, 70),
+    },
 )
 def test_a_standby_is_checked_when_the_next_report_is_overdue(schedule, due_at, minutes):
     checked = check(monitor(schedule, due_at=due_at), child=job(name="spare", **STANDBY), time=T)
@@ -329,14 +359,24 @@ ROOT, LOAD = job(ON_DEMAND), job(ON_DEMAND, name="load", **AFTER_PAY)
             5,
             (None, T, "", 5),
         ),
-        "its own monitor owes that run": (AFTER_CAM, [monitor(None)], None, (None, T, "", None)),
+        "the monitor that began the period owes that run": (
+            AFTER_CAM,
+            [monitor(None)],
+            None,
+            (None, T, "", None),
+        ),
         "another monitor owes any success since creation": (
             AFTER_CAM,
             [ROOT, monitor(None)],
             None,
             (None, T, "", CREATED),
         ),
-        "a standby keeps its need": (STANDBY, [ROOT, monitor(None)], None, (None, T, "", None)),
+        "a standby is not paired with the trigger": (
+            STANDBY,
+            [ROOT, monitor(None)],
+            None,
+            (None, T, "", None),
+        ),
         "an unreadable parent has no known need": (
             AFTER_PAY,
             [job(ON_DEMAND, is_readable=False)],

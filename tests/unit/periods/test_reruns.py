@@ -112,20 +112,40 @@ def test_a_retry_takes_each_period_once_with_its_newest_run():
 @table(
     ("runs", "values", "with_period", "is_kept"),
     {
-        "it tried the failed period again": ([ran("failed")], EVERY, False, False),
+        "a further try of the failed period is left out": ([ran("failed")], EVERY, False, False),
         "an untracked job's extra run stands alone": ([ran("failed")], LATEST, False, True),
-        "after a success it is work of its own": ([ran("succeeded")], EVERY, True, True),
-        "the failure ended at the trigger": ([ran("failed", finished_at=C)], EVERY, False, False),
-        "the run failed only afterwards": ([ran("failed", finished_at=C + 1)], EVERY, False, True),
-        "the run has not ended yet": ([ran("running")], EVERY, False, True),
-        "a retry had repaired the period": (
+        "after the period's success it is work of its own": ([ran("succeeded")], EVERY, True, True),
+        "a failure at the trigger's instant makes it a further try": (
+            [ran("failed", finished_at=C)],
+            EVERY,
+            False,
+            False,
+        ),
+        "a trigger before the failure was no further try": (
+            [ran("failed", finished_at=C + 1)],
+            EVERY,
+            False,
+            True,
+        ),
+        "a trigger beside a running call was no further try": (
+            [ran("running")],
+            EVERY,
+            False,
+            True,
+        ),
+        "after a successful retry it is work of its own": (
             [ran("failed"), retried("succeeded", C - MINUTE)],
             EVERY,
             False,
             True,
         ),
         "a misfire is no failed try": ([ran("misfired")], EVERY, False, True),
-        "the request runs that period itself": ([ran("misfired")], EVERY, True, False),
+        "it is left out if the request also runs the undone period": (
+            [ran("misfired")],
+            EVERY,
+            True,
+            False,
+        ),
     },
 )
 def test_an_extra_run_after_a_failure_is_a_further_try_of_it(runs, values, with_period, is_kept):

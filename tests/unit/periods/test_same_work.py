@@ -127,7 +127,13 @@ async def test_a_trigger_repeats_a_tracked_run_that_waits_for_its_retry(
             "01-12T09:00",
             None,
         ),
-        "today's run has not taken place": (DAILY, "01-12T05:00", "0 9 * * *", "01-12T09:00", None),
+        "moving a run that is still to come repeats nothing": (
+            DAILY,
+            "01-12T05:00",
+            "0 9 * * *",
+            "01-12T09:00",
+            None,
+        ),
         "another zone repeats the day": (
             DAILY,
             "01-12T06:00 ok; 01-12T07:00",
@@ -205,7 +211,7 @@ async def test_a_trigger_repeats_a_tracked_run_that_waits_for_its_retry(
             "01-12T18:00",
             None,
         ),
-        "the run that moves has not taken place": (
+        "moving the later of two runs before its time repeats nothing": (
             "0 6,18 * * *",
             "01-11T18:00 ok; 01-12T06:00 ok; 01-12T07:00",
             "0 6,20 * * *",
@@ -233,7 +239,13 @@ async def test_a_trigger_repeats_a_tracked_run_that_waits_for_its_retry(
             "01-13T18:00",
             None,
         ),
-        "no call has been made": (ONE_OFF, "01-12T09:00", "at 01-13T18:00", "01-13T18:00", None),
+        "moving a one-off call before its time repeats nothing": (
+            ONE_OFF,
+            "01-12T09:00",
+            "at 01-13T18:00",
+            "01-13T18:00",
+            None,
+        ),
         "moving a reused name's call repeats nothing": (
             ONE_OFF,
             f"{PAID}; 01-14T09:00 edit at 02-13T06:00",
@@ -289,7 +301,12 @@ async def test_an_edit_of_any_job_finds_the_month_that_it_would_run_twice(
         ),
         "four runs are too many": ("0 0,6,12,18 * * *", "01-12T07:00", "0 1,7,13,19 * * *", []),
         "a one-off schedule is not compared": (ONE_OFF, "01-13T01:00", DAILY, []),
-        "the old schedule was never due": (MONTHLY, "01-12T07:00 edit on demand", "0 6 28 * *", []),
+        "a former schedule that was not due in the span is not compared": (
+            MONTHLY,
+            "01-12T07:00 edit on demand",
+            "0 6 28 * *",
+            [],
+        ),
     },
 )
 async def test_which_spans_two_schedules_share(ledger, schedule, history, new, spans):

@@ -105,9 +105,21 @@ def test_what_a_trigger_repeats_at_the_limits(record, now, repeated):
 @table(
     ("expression", "when_closed", "paid", "now", "is_repeat"),
     {
-        "the month's run came early": ("0 6 1 * *", "previous", "07-31T06:00", "08-03T09:00", True),
+        "a run brought forward into July has done August's work": (
+            "0 6 1 * *",
+            "previous",
+            "07-31T06:00",
+            "08-03T09:00",
+            True,
+        ),
         "last month is other work": ("0 6 1 * *", "previous", "07-01T06:00", "08-03T09:00", False),
-        "the week's run comes late": ("0 6 * * SUN", "next", "08-03T06:00", "08-02T09:00", True),
+        "a run postponed to Monday does the week before": (
+            "0 6 * * SUN",
+            "next",
+            "08-03T06:00",
+            "08-02T09:00",
+            True,
+        ),
     },
 )
 def test_a_trigger_repeats_the_run_that_a_calendar_moved_out_of_its_span(
@@ -140,26 +152,31 @@ NEXT_CALL, RETRYING = build.at(TOMORROW + HOUR), ran("pending", attempts=(failed
             NOON,
             T,
         ),
-        "windows do not overlap": (job(DAILY, PAID, **SINCE), daily(12), NOON, None),
+        "a job with windows repeats no work after an edit": (
+            job(DAILY, PAID, **SINCE),
+            daily(12),
+            NOON,
+            None,
+        ),
         "the latest of two runs is named": (
             job(daily(4, 6), ran("succeeded", T - 2 * HOUR), PAID),
             daily(12, 18),
             NOON,
             T,
         ),
-        "skipping the other run leaves room": (
+        "with the other run skipped, the day gets no run too many": (
             job(daily(6, 18), PAID, skipped_fire_at=NOON + 6 * HOUR),
             daily(12, 18),
             NOON,
             None,
         ),
-        "a skip on another day leaves no room": (
+        "a skip on another day still gives this day a run too many": (
             job(daily(6, 18), PAID, skipped_fire_at=TOMORROW),
             daily(12, 18),
             NOON,
             T,
         ),
-        "a skip of an earlier time leaves no room": (
+        "a skip of a past time still gives the day a run too many": (
             job(daily(6, 18), PAID, skipped_fire_at=C),
             daily(12, 18),
             NOON,
@@ -199,8 +216,13 @@ NEXT_CALL, RETRYING = build.at(TOMORROW + HOUR), ran("pending", attempts=(failed
             NOON,
             C,
         ),
-        "a call within a day counts": (strict(NEXT_CALL, PAID), build.at(TOMORROW), TOMORROW, T),
-        "an older call of that name is other work": (
+        "a call up to a day before the new time is the same work": (
+            strict(NEXT_CALL, PAID),
+            build.at(TOMORROW),
+            TOMORROW,
+            T,
+        ),
+        "a call over a day earlier is other work under a reused name": (
             strict(NEXT_CALL, PAID),
             build.at(TOMORROW + 1),
             TOMORROW + 1,
@@ -236,7 +258,7 @@ NEXT_CALL, RETRYING = build.at(TOMORROW + HOUR), ran("pending", attempts=(failed
             FRIDAY,
             C,
         ),
-        "a skipped call hides no earlier trigger": (
+        "a trigger has done the work, although a later call was skipped": (
             strict(NEXT_CALL, triggered("succeeded", YESTERDAY), ran("skipped")),
             build.at(FRIDAY),
             FRIDAY,

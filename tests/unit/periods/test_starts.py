@@ -35,7 +35,12 @@ TOKYO = cron("0 15 * * *", "Asia/Tokyo")
         "a time before the edit has the old schedule": (T + 1, TOKYO, TOKYO, TOKYO),
         "the edit's own instant has the old schedule": (T, TOKYO, TOKYO, TOKYO),
         "a time after the edit has the new one": (T - 1, TOKYO, DAILY, DAILY),
-        "the edit moved this run into the past": (T, daily(7), daily(7), DAILY),
+        "a time that the edit moved into the past comes from the new one": (
+            T,
+            daily(7),
+            daily(7),
+            DAILY,
+        ),
         "an unknown zone falls back to the new one": (T, UNKNOWN_ZONE, UNKNOWN_ZONE, DAILY),
     },
 )

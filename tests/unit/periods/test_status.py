@@ -39,17 +39,42 @@ def waited(minutes, extra=0):
     ("record", "state", "status", "reason"),
     {
         "a time without a run was not due": (job(), "dropped", "skipped", "no_run"),
-        "the job existed just before": (job(created_at=T - 1), "dropped", "skipped", "no_run"),
-        "it was created at that time": (job(created_at=T), "dropped", "skipped", "before_creation"),
+        "a time just after the job's creation is not before it": (
+            job(created_at=T - 1),
+            "dropped",
+            "skipped",
+            "no_run",
+        ),
+        "a time at the job's creation was never due": (
+            job(created_at=T),
+            "dropped",
+            "skipped",
+            "before_creation",
+        ),
         "nothing is owed before creation": (
             job(created_at=C, **OWED),
             "dropped",
             "skipped",
             "before_creation",
         ),
-        "a pause owes it": (job(**OWED), "dropped", "check", "paused"),
-        "nothing has started it": (job(ON_DEMAND), "dropped", "not_done", "not_started"),
-        "the job had another schedule": (job(daily(7)), "unknown", "check", "schedule_changed"),
+        "a tracked job's paused time may still be wanted": (
+            job(**OWED),
+            "dropped",
+            "check",
+            "paused",
+        ),
+        "an unscheduled period that nothing has started is missing": (
+            job(ON_DEMAND),
+            "dropped",
+            "not_done",
+            "not_started",
+        ),
+        "a time under another schedule may never have been due": (
+            job(daily(7)),
+            "unknown",
+            "check",
+            "schedule_changed",
+        ),
         "the coming run is skipped": (
             job(evidence={"unplanned": True}, skipped_fire_at=T),
             "waived",
@@ -69,7 +94,7 @@ def waited(minutes, extra=0):
             "expected",
         ),
         "somebody skipped it": (job(DAILY, ran("skipped")), "waived", "skipped", "requested"),
-        "a standby was not needed": (
+        "an unneeded standby leaves no work undone": (
             job(DAILY, ran("not_needed")),
             "waived",
             "skipped",
@@ -81,29 +106,44 @@ def waited(minutes, extra=0):
             "skipped",
             "parent_skipped",
         ),
-        "nothing makes up for it in another job": (
+        "a parent's skip leaves any other job's work undone": (
             job(DAILY, ran("parent_skipped")),
             "open",
             "not_done",
             "parent_skipped",
         ),
-        "Tocsin was down": (job(DAILY, ran("misfired")), "dropped", "check", "misfire"),
-        "an edit removed the run": (job(DAILY, ran("changed")), "dropped", "check", "changed"),
-        "it was due when the pause began": (
+        "a run lost to an outage may no longer be wanted": (
+            job(DAILY, ran("misfired")),
+            "dropped",
+            "check",
+            "misfire",
+        ),
+        "a run that an edit removed may no longer be wanted": (
+            job(DAILY, ran("changed")),
+            "dropped",
+            "check",
+            "changed",
+        ),
+        "a run that was already due at the pause is missing": (
             job(DAILY, ran("paused", finished_at=T)),
             "dropped",
             "not_done",
             "paused",
         ),
         "a restore leaves a doubt": (job(DAILY, ran("restored")), "uncertain", "check", "restored"),
-        "it gave up waiting": (job(DAILY, ran("gave_up")), "open", "not_done", "upstream"),
+        "giving up on a parent leaves the work undone": (
+            job(DAILY, ran("gave_up")),
+            "open",
+            "not_done",
+            "upstream",
+        ),
         "giving up counts despite expired history": (
             job(DAILY, retried("gave_up"), evidence={"expired": True}),
             "open",
             "not_done",
             "upstream",
         ),
-        "only a repeat gave up": (
+        "a repeat that gives up reopens it, but the first run may suffice": (
             job(DAILY, ran("succeeded"), retried("gave_up")),
             "open",
             "check",
@@ -115,8 +155,13 @@ def waited(minutes, extra=0):
             "done",
             "succeeded",
         ),
-        "it may no longer be wanted": (job(DAILY, ran("cancelled")), "open", "check", "cancelled"),
-        "its call failed before the cancellation": (
+        "a run that was cancelled before its call may no longer be wanted": (
+            job(DAILY, ran("cancelled")),
+            "open",
+            "check",
+            "cancelled",
+        ),
+        "a cancellation after a failed call leaves the work undone": (
             job(DAILY, ran("cancelled", attempts=(failed_attempt(),))),
             "open",
             "not_done",
@@ -128,25 +173,30 @@ def waited(minutes, extra=0):
             "not_done",
             "queue_full",
         ),
-        "a retry is still wanted": (
+        "no next run makes up for a retry that found the queue full": (
             job(DAILY, retried("queue_full")),
             "open",
             "not_done",
             "queue_full",
         ),
-        "an on-demand run is wanted": (
+        "no next run makes up for an unscheduled run that found the queue full": (
             job(ON_DEMAND, ran("queue_full")),
             "open",
             "not_done",
             "queue_full",
         ),
-        "it waits for a parent": (
+        "waiting for a parent is in progress": (
             job(DAILY, ran("waiting")),
             "in_progress",
             "in_progress",
             "waiting",
         ),
-        "a parent blocks it": (job(DAILY, ran("blocked")), "in_progress", "in_progress", "blocked"),
+        "a blocked run is in progress until it gives up": (
+            job(DAILY, ran("blocked")),
+            "in_progress",
+            "in_progress",
+            "blocked",
+        ),
         "a running call outranks a waiting one": (
             job(DAILY, ran("running"), retried("waiting")),
             "in_progress",
@@ -183,7 +233,7 @@ def waited(minutes, extra=0):
             "check",
             "extra_run",
         ),
-        "a restore has listed it": (
+        "a period that a restore has listed may have been done": (
             job(marks=marked("restored")),
             "uncertain",
             "check",
@@ -207,7 +257,7 @@ def waited(minutes, extra=0):
             "done",
             "window",
         ),
-        "a window counts from its end": (
+        "a window that ends after a failed retry has done it": (
             job(
                 DAILY,
                 retried("failed", C + MINUTE),
@@ -264,7 +314,13 @@ def test_an_overlap_from_before_the_upgrade_keeps_its_status(upgraded_at, status
     assert Facts(job(DAILY, ran("overlap")), upgraded_at=upgraded_at).period().status == status
 
 
-@pytest.mark.parametrize(("ending", "is_unmet"), [("gave_up", True), ("failed", False)])
+@table(
+    ("ending", "is_unmet"),
+    {
+        "a run that gave up still lacks its parent": ("gave_up", True),
+        "a run that started had all that it needed": ("failed", False),
+    },
+)
 def test_a_period_has_the_needs_of_its_newest_run_that_recorded_any(ending, is_unmet):
     needs = (need(period=T, met=not is_unmet),)
     first = ran(ending, wait=ParentWait(since=T, needs=needs), origin="load")

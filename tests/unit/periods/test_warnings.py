@@ -219,18 +219,18 @@ def test_a_cancelled_one_off_job_that_comes_back_says_so(old, new, texts):
     ("before", "now", "effect", "last", "warns"),
     {
         "the skip does not stop the running call": (None, TOMORROW, None, ran("running"), True),
-        "the last run has ended": (None, TOMORROW, None, ran("failed"), False),
-        "the job has never run": (None, TOMORROW, None, None, False),
-        "the skip is not new": (TOMORROW, TOMORROW, None, ran("running"), False),
-        "a skip is taken back": (TOMORROW, None, None, ran("running"), False),
-        "an old skip has only moved": (
+        "a run that has ended needs no warning": (None, TOMORROW, None, ran("failed"), False),
+        "without a run nothing goes on": (None, TOMORROW, None, None, False),
+        "an earlier skip is not warned of again": (TOMORROW, TOMORROW, None, ran("running"), False),
+        "taking a skip back needs no warning": (TOMORROW, None, None, ran("running"), False),
+        "a skip that follows its run is not new": (
             None,
             TOMORROW,
             Effect(skipped=TOMORROW),
             ran("running"),
             False,
         ),
-        "Tocsin holds that run back by itself": (
+        "a run that Tocsin holds back is no person's skip": (
             None,
             TOMORROW,
             Effect(prevented=[TOMORROW]),

@@ -92,9 +92,19 @@ def test_a_childs_window_counts_for_the_periods_that_its_parent_has_done(run, co
         "a success just inside the range counts": (hourly(ran("succeeded")), T - 1, T + 1, T),
         "an older success does not count": (hourly(ran("succeeded")), T + 1, H3, T + 1),
         "a success at its end does not count": (hourly(ran("succeeded")), BEFORE, T, BEFORE),
-        "an uncertain period is left out": (hourly(ran("timed_out"), **STRICT), BEFORE, H3, T),
-        "a skip is left out": (hourly(ran("failed"), marks=marked("skipped")), BEFORE, H3, T),
-        "a window from the future does not count": (
+        "it begins after an uncertain period, so as not to repeat it": (
+            hourly(ran("timed_out"), **STRICT),
+            BEFORE,
+            H3,
+            T,
+        ),
+        "it begins after a skipped period, whose work is not wanted": (
+            hourly(ran("failed"), marks=marked("skipped")),
+            BEFORE,
+            H3,
+            T,
+        ),
+        "a window that ends after this run may come from a wrong clock": (
             hourly(ran("failed"), ran("succeeded", H3, since=BEFORE)),
             BEFORE,
             H2,
@@ -106,7 +116,12 @@ def test_a_childs_window_counts_for_the_periods_that_its_parent_has_done(run, co
             H3,
             BEFORE,
         ),
-        "a trigger needs a window": (hourly(triggered("succeeded", T)), BEFORE, H3, BEFORE),
+        "a trigger without a window has covered no time": (
+            hourly(triggered("succeeded", T)),
+            BEFORE,
+            H3,
+            BEFORE,
+        ),
         "a trigger with a window counts": (
             hourly(triggered("succeeded", T, since=BEFORE)),
             BEFORE,
