@@ -208,7 +208,7 @@ def test_a_paused_monitor_remembers_only_whether_its_problem_lasts(earlier, repo
             sent("succeeded"),
             {"advice": "old"},
         ),
-        "another monitor's success gives no advice": (
+        "the hint of a success is no advice unless it is a check-in": (
             {},
             {},
             sent("succeeded", hint="bad zone"),
@@ -277,7 +277,7 @@ def test_a_paused_monitor_remembers_only_whether_its_problem_lasts(earlier, repo
             sent("log", run="a", will_retry=True),
             {"runs.0.awaits_retry": True, "runs.0.has_heartbeat": False, "failures": 0},
         ),
-        "a later part's attempt starts no run": (
+        "a later part's attempt adds no run, which may have ended long ago": (
             {},
             {},
             sent("log", run="a", part="b", will_retry=True),
@@ -328,7 +328,7 @@ def test_a_report_changes_only_what_it_is_about(fields, state, report, expected)
             sent("started", minute(1), run="a"),
             {"beat_at": minute(1), "runs.0.expired": False},
         ),
-        "a source's second start is an attempt": (
+        "a source's second start is a redelivery and no heartbeat": (
             ADAPTER,
             {},
             sent("started", minute(3), run="a"),
@@ -364,7 +364,7 @@ def test_a_report_changes_only_what_it_is_about(fields, state, report, expected)
             sent("started", minute(3), continues=True),
             {"beat_at": minute(3)},
         ),
-        "with stale_after, any start is a heartbeat": (
+        "with stale_after, a start needs no run id to be a heartbeat": (
             {"stale_after": HOUR},
             {"id": ""},
             sent("started", minute(3)),

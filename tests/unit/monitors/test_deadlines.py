@@ -388,7 +388,12 @@ def check_at(now, fields, state, *outages):
             {},
             {"health": "up", "misses": 1, "due_at": minute(60), "warning_signs": ["down"]},
         ),
-        "a further miss alerts too": (minute(6), {"misses": 2}, {"misses": 2}, {"health": "down"}),
+        "a miss beyond the threshold alerts too": (
+            minute(6),
+            {"misses": 2},
+            {"misses": 2},
+            {"health": "down"},
+        ),
         "a miss of the final run always alerts": (
             minute(10),
             {"misses": 2, "schedule": build.at(NOW)},
@@ -497,7 +502,7 @@ def check_at(now, fields, state, *outages):
             {"health": "unknown", "wait_until": minute(6)},
             {"health": "down", "signs": ["down"]},
         ),
-        "a miss at another time is signalled as well": (
+        "a late check signals both the wait's end and an earlier miss": (
             minute(7),
             {},
             {"health": "unknown", "wait_until": minute(7)},
@@ -553,9 +558,9 @@ def test_each_deadline_applies_from_its_very_instant(now, fields, state, expecte
                 "failed_runs": 0,
             },
         ),
-        "it adds nothing to earlier failures": (
+        "after tolerated failures it counts only once it reports a failure": (
             minute(66),
-            {},
+            {"failures": 3},
             {},
             {"failures": 2, "failed_at": minute(5)},
             {"failures": 2, "failed_at": minute(5), "runs.0.is_counted": False},
@@ -634,7 +639,7 @@ def test_each_deadline_applies_from_its_very_instant(now, fields, state, expecte
             {},
             {"is_estimate": False},
         ),
-        "an obstacle makes it more than an estimate": (
+        "a reported obstacle proves the problem, so it is no estimate": (
             minute(63),
             {},
             {"usual_limit": 63 * MINUTE},
@@ -676,7 +681,7 @@ def test_each_deadline_applies_from_its_very_instant(now, fields, state, expecte
             {},
             {"health": "down"},
         ),
-        "an unbroken stale_after does not matter": (
+        "a lost run that has not broken stale_after is forgiven": (
             minute(66),
             {"stale_after": DAY},
             {"is_overtaken": True},
@@ -690,7 +695,7 @@ def test_each_deadline_applies_from_its_very_instant(now, fields, state, expecte
             {},
             {"health": "up"},
         ),
-        "a run that awaits a retry is not lost": (
+        "a run that awaits a retry is not lost, so it is not forgiven": (
             minute(66),
             {},
             {"is_overtaken": True, "awaits_retry": True},
@@ -737,7 +742,7 @@ def test_a_run_past_its_deadline_is_forgiven_tolerated_or_named_by_its_problem(
     ("now", "fields", "state", "outages", "expected"),
     {
         "an earlier outage excuses nothing": (minute(6), {}, {}, [(-9, -6)], {"health": "down"}),
-        "an outage may have lost an early report": (
+        "an outage that ends as reports may begin could have lost an early one": (
             minute(6),
             {},
             {},
@@ -800,7 +805,7 @@ def test_a_run_past_its_deadline_is_forgiven_tolerated_or_named_by_its_problem(
             [(0, 4)],
             {"wait_until": minute(20)},
         ),
-        "a wait that ends in doubt warns of no miss": (
+        "if the awaited run meets an outage too, it warns and stays unknown": (
             minute(6),
             {},
             {"health": "unknown", "wait_until": minute(6)},
@@ -829,30 +834,54 @@ def test_an_outage_around_a_due_time_gives_the_report_more_time(
     assert_update(check_at(now, fields, {"due_at": NOW} | state, *outages), expected)
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "expected"),
-    [
-        ({}, {"health": "unknown", "excused_at": minute(9), "wait_until": minute(66), "signs": []}),
-        ({"began_at": NOW}, {"health": "unknown"}),
-        ({"began_at": minute(1)}, {"health": "up"}),
-        (down_with("failed"), {"health": "down", "signs": []}),
-        ({"excused_at": minute(-9)}, {"excused_at": minute(-9), "signs": ["down"]}),
-        ({"excused_at": NOW}, {"signs": []}),
-        ({"excused_at": minute(1)}, {"signs": []}),
-        (
+    {
+        "the result may have been lost, so the next run is awaited quietly": (
+            {},
+            {"health": "unknown", "excused_at": minute(9), "wait_until": minute(66), "signs": []},
+        ),
+        "the newest run's missing result makes the health unknown": (
+            {"began_at": NOW},
+            {"health": "unknown"},
+        ),
+        "the health stays if a later run has started": ({"began_at": minute(1)}, {"health": "up"}),
+        "a monitor that is down stays down without a further alert": (
+            down_with("failed"),
+            {"health": "down", "signs": []},
+        ),
+        "a second missing result in a row warns at once": (
+            {"excused_at": minute(-9)},
+            {"excused_at": minute(-9), "signs": ["down"]},
+        ),
+        "a run that began as the excused outage ended is no second case": (
+            {"excused_at": NOW},
+            {"signs": []},
+        ),
+        "a run that began before the excused outage ended is no second case": (
+            {"excused_at": minute(1)},
+            {"signs": []},
+        ),
+        "after a success a missing result is excused again": (
             {"excused_at": minute(-9), "succeeded_at": minute(-9)},
             {"excused_at": minute(9), "signs": []},
         ),
-        ({"excused_at": minute(-9), "failed_at": minute(-8)}, {"excused_at": minute(9)}),
-        (down_with("failed", excused_at=minute(-9)), {"health": "down"}),
-        (
+        "after a reported failure a missing result is excused again": (
+            {"excused_at": minute(-9), "failed_at": minute(-8)},
+            {"excused_at": minute(9)},
+        ),
+        "a second missing result leaves a monitor down": (
+            down_with("failed", excused_at=minute(-9)),
+            {"health": "down"},
+        ),
+        "a run that restarted after the outage began has its limit from then": (
             {
                 "runs": (open_run(minute(-5), restarted_at=minute(6), seen_at=minute(6)),),
                 "began_at": minute(6),
             },
             {"health": "up", "runs.0.started_at": minute(6), "runs.0.expired": False},
         ),
-    ],
+    },
 )
 def test_an_outage_during_a_run_excuses_one_missing_result(state, expected):
     assert_update(

@@ -92,19 +92,35 @@ def test_an_interval_is_due_a_whole_interval_later_within_its_bounds(schedule, s
     assert next_due_time(MonitorSpec(schedule=schedule), since) == due
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "at", "due"),
-    [
-        ({}, minute(-5), minute(60)),
-        ({}, minute(-5) - 1, NOW),
-        ({}, minute(-4), minute(60)),
-        ({"early": 10 * MINUTE}, minute(-10), minute(60)),
-        ({"early": 10 * MINUTE}, minute(-10) - 1, NOW),
-        ({"schedule": cron("*/10 * * * *")}, minute(-1), minute(10)),
-        ({"schedule": cron("*/10 * * * *")}, minute(-1) - 1, NOW),
-        ({"schedule": every(MINUTE), "early": HOUR}, NOW, minute(1)),
-        ({"schedule": build.at(NOW)}, minute(-5), None),
-    ],
+    {
+        "by default a report may be five minutes early": ({}, minute(-5), minute(60)),
+        "an earlier report leaves the time due": ({}, minute(-5) - 1, NOW),
+        "a report within those five minutes counts": ({}, minute(-4), minute(60)),
+        "the setting early replaces the default": ({"early": 10 * MINUTE}, minute(-10), minute(60)),
+        "a report before that leaves the time due": ({"early": 10 * MINUTE}, minute(-10) - 1, NOW),
+        "a frequent schedule allows a tenth of its gap": (
+            {"schedule": cron("*/10 * * * *")},
+            minute(-1),
+            minute(10),
+        ),
+        "a report before that tenth leaves the time due": (
+            {"schedule": cron("*/10 * * * *")},
+            minute(-1) - 1,
+            NOW,
+        ),
+        "an interval counts from the report, so early does not apply": (
+            {"schedule": every(MINUTE), "early": HOUR},
+            NOW,
+            minute(1),
+        ),
+        "an early report satisfies a one-off time, and nothing is due after it": (
+            {"schedule": build.at(NOW)},
+            minute(-5),
+            None,
+        ),
+    },
 )
 def test_a_report_shortly_before_a_due_time_satisfies_it(fields, at, due):
     assert due_after_report(hourly(**fields).spec, at) == due
@@ -187,14 +203,22 @@ def test_the_first_uncounted_due_time_follows_the_last_counted_miss(due_at, miss
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("schedule", "until", "expected"),
-    [
-        (HOURLY, minute(120), (3, minute(120))),
-        (HOURLY, minute(120) - 1, (2, minute(120) - 1)),
-        (every(HOUR), minute(150), (3, minute(120))),
-        (every(HOUR, ends_at=minute(70)), minute(150), (2, minute(60))),
-    ],
+    {
+        "a time at the end is counted": (HOURLY, minute(120), (3, minute(120))),
+        "a time just after the end is not counted": (HOURLY, minute(120) - 1, (2, minute(120) - 1)),
+        "an interval is counted up to its last due time, to keep its rhythm": (
+            every(HOUR),
+            minute(150),
+            (3, minute(120)),
+        ),
+        "nothing is due after the schedule's end": (
+            every(HOUR, ends_at=minute(70)),
+            minute(150),
+            (2, minute(60)),
+        ),
+    },
 )
 def test_due_times_are_counted_with_both_ends(schedule, until, expected):
     assert count_due_times(schedule, NOW, until) == expected

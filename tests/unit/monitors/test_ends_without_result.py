@@ -30,11 +30,21 @@ WARNED_OF_STATUS_1 = {"health": "unknown", "unproven": unproven("guarded", has_w
 @table(
     ("fields", "trouble", "report", "expected"),
     {
-        "a run took place after all": ({}, "missed", sent("ended"), True),
+        "a run without a result still took place, which ends a miss": (
+            {},
+            "missed",
+            sent("ended"),
+            True,
+        ),
         "a run that found its lock taken ends nothing": ({}, "missed", LOCKED, False),
         "a source's run without an id may not exist": (ADAPTER, "missed", sent("ended"), False),
         "its id shows that it took place": (ADAPTER, "missed", sent("ended", run="a"), True),
-        "a skipped run started on time": (ADAPTER, "missed", sent("skipped"), True),
+        "a source's skip shows that its scheduler works, which ends a miss": (
+            ADAPTER,
+            "missed",
+            sent("skipped"),
+            True,
+        ),
         "an unknown result ends no failure": ({}, "failed", sent("ended"), False),
         "exit status 0 ends a failure": ({}, "failed", sent("ended", exit_status=0), True),
         "exit status 1 may be a failure too": ({}, "failed", sent("ended", exit_status=1), False),

@@ -43,6 +43,8 @@ def test_a_result_moves_the_earlier_ones_and_drops_the_oldest(before, failed, af
 FORGIVEN = open_run(expired=True, is_overtaken=True)
 
 
+# Each pair has the failed runs and the forgiven ones among them. A bit stands for a run, and the
+# lowest bit for the newest.
 @table(
     ("status", "counted_until", "run", "bits", "expected"),
     {
@@ -120,8 +122,18 @@ def test_a_tolerated_run_counts_for_the_share_without_an_alert(options, expected
         "a failure is always signalled": ("failed", (0, 0), (1, 0), ["down"]),
         "fewer failures may end the warning": ("succeeded", (3, 0), (2, 0), ["up"]),
         "an unchanged share needs no signal": ("succeeded", (1, 0), (2, 0), []),
-        "a lost run that still counts needs none": ("succeeded", (1, 1), (2, 2), []),
-        "the last lost run no longer counts": ("succeeded", (1, 1), (2, 0), ["up"]),
+        "a lost run that stays among the last twenty needs no signal": (
+            "succeeded",
+            (1, 1),
+            (2, 2),
+            [],
+        ),
+        "the warning may end when the last lost run is too old to count": (
+            "succeeded",
+            (1 << 18, 1 << 18),
+            (1 << 19, 0),
+            ["up"],
+        ),
     },
 )
 def test_the_share_is_signalled_after_a_failure_and_when_it_improves(status, before, after, signs):

@@ -377,7 +377,7 @@ MISSED_AT_NOW = down_with("missed", due_at=NOW, missed_at=NOW, misses=1, succeed
             NOW,
             {"due_at": minute(40)},
         ),
-        "an old state's unknown health is taken as a resume": (
+        "a state from before version 0.4 counts from when it became unknown": (
             {},
             {"schedule": every(HOUR)},
             {"health": "unknown", "since": minute(-10)},
@@ -450,7 +450,7 @@ MISSED_AT_NOW = down_with("missed", due_at=NOW, missed_at=NOW, misses=1, succeed
             minute(10),
             {"health": "new", "signs": ["set_aside"]},
         ),
-        "a new monitor's warning needs only one miss": (
+        "a new monitor's warning stays after one miss, whatever its threshold": (
             {},
             HALF_PAST | {"misses": 2},
             {"health": "new", "alerting": True, "due_at": NOW},
@@ -470,7 +470,7 @@ def test_a_new_schedule_counts_from_the_last_run_and_recounts_the_misses(
     {
         "the new time is still in its grace period": (HALF_PAST, "missed", minute(36) - 1, True),
         "the new time is missed at its deadline": (HALF_PAST, "missed", minute(36), False),
-        "the new time was missed too": (HALF_PAST, "missed", minute(37), False),
+        "a new time that was missed too excuses nothing": (HALF_PAST, "missed", minute(37), False),
         "a failure is not excused": (HALF_PAST, "failed", minute(1), False),
         "the same schedule excuses nothing": ({}, "missed", minute(1), False),
         "without a schedule nothing is missed": ({"schedule": None}, "missed", minute(99), True),

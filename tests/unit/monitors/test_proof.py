@@ -98,7 +98,7 @@ def test_an_incident_offers_the_waiver_of_its_cause(cause, waiver):
             "unknown",
             {"count": 1, "outcome": "guarded"},
         ),
-        "before that warning, the last outcome counts": (
+        "until status 1 has warned, a later outcome replaces it": (
             HOURLY,
             {"unproven": unproven("guarded")},
             None,
@@ -197,12 +197,12 @@ def test_a_warning_makes_a_monitor_without_an_alert_unknown(state, health):
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("outcome", "is_shared"),
-    [
-        ("guarded", False),
-        ("unknown", True),
-    ],
+    {
+        "status 1 may be normal for one line and a failure for the next": ("guarded", False),
+        "unknown results share one warning": ("unknown", True),
+    },
 )
 def test_two_lines_share_a_warning_unless_it_is_about_status_1(outcome, is_shared):
     state = monitor_state(unproven=unproven(outcome))

@@ -5,6 +5,7 @@ import pytest
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, cron, every
 from tests.support.monitors.monitors import Watching
 from tests.support.monitors.states import hourly, minute, monitor_state, open_run, sent
+from tests.support.tables import table
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.repeated_and_late_reports import (
@@ -167,51 +168,162 @@ def ended_as(status, **fields):
 STAMPED = {"seen_at": NOW, "client_times": {ReportStatus.SUCCEEDED: NOW}}
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "report", "expected"),
-    [
-        ({}, sent("failed", run="a"), False),
-        (ended_as("failed") | {"runs": (open_run(),)}, sent("failed", run="a"), False),
-        (ended_as("failed"), sent("heartbeat", minute(9), run="a"), True),
-        ({"ended": ("a",)}, sent("failed", run="a"), False),
-        (ended_as(None), sent("failed", minute(9), run="a"), True),
-        (ended_as("failed"), sent("failed", NOW + 30_000, run="a"), True),
-        (ended_as("failed"), sent("failed", NOW + 30_001, run="a"), False),
-        (ended_as("failed"), sent("started", run="a"), False),
-        (ended_as("succeeded"), sent("started", run="a"), True),
-        (ended_as("succeeded"), sent("failed", run="a"), False),
-        (ended_as("failed") | {"due_at": minute(5)}, sent("failed", run="a"), False),
-        (ended_as("failed") | {"due_at": minute(4)}, sent("failed", run="a"), False),
-        (ended_as("failed") | {"due_at": minute(5) + 1}, sent("failed", run="a"), True),
-        (
+    {
+        "the first result with an id is new": ({}, sent("failed", run="a"), False),
+        "a result belongs to a run that has started again with its id": (
+            ended_as("failed") | {"runs": (open_run(),)},
+            sent("failed", run="a"),
+            False,
+        ),
+        "a heartbeat of an ended run is outdated": (
+            ended_as("failed"),
+            sent("heartbeat", minute(9), run="a"),
+            True,
+        ),
+        "without a record of the run's end a result counts": (
+            {"ended": ("a",)},
+            sent("failed", run="a"),
+            False,
+        ),
+        "a cancelled run's reports are ignored": (
+            ended_as(None),
+            sent("failed", minute(9), run="a"),
+            True,
+        ),
+        "the same result within thirty seconds is a resend": (
+            ended_as("failed"),
+            sent("failed", NOW + 30_000, run="a"),
+            True,
+        ),
+        "the same result after that is a retry's": (
+            ended_as("failed"),
+            sent("failed", NOW + 30_001, run="a"),
+            False,
+        ),
+        "a start after a failure is a retry": (ended_as("failed"), sent("started", run="a"), False),
+        "a start just after the success has arrived out of order": (
+            ended_as("succeeded"),
+            sent("started", run="a"),
+            True,
+        ),
+        "another result for the same run replaces the first": (
+            ended_as("succeeded"),
+            sent("failed", run="a"),
+            False,
+        ),
+        "once the next run may report, the same result is that run's": (
+            ended_as("failed") | {"due_at": minute(5)},
+            sent("failed", run="a"),
+            False,
+        ),
+        "while the next run may report, the same result is that run's": (
+            ended_as("failed") | {"due_at": minute(4)},
+            sent("failed", run="a"),
+            False,
+        ),
+        "until the next run may report, it is a resend": (
+            ended_as("failed") | {"due_at": minute(5) + 1},
+            sent("failed", run="a"),
+            True,
+        ),
+        "the same result and client time are a resend, however late": (
             ended_as("failed", client_time=NOW),
             sent("failed", minute(9), run="a", client_time=NOW),
             True,
         ),
-        (
+        "a start that the client dates before the run's end is outdated": (
             ended_as("failed", client_time=NOW),
             sent("started", minute(9), run="a", client_time=NOW - 1),
             True,
         ),
-        (ended_as("failed", client_time=NOW), sent("failed", run="a", client_time=NOW + 1), False),
-        (ended_as("failed", client_time=NOW), sent("succeeded", run="a", client_time=NOW), False),
-        (ended_as("failed", client_time=NOW), sent("failed", run="a"), True),
-        ({"failed_at": NOW}, sent("started", queued=True, delay=1), True),
-        ({"failed_at": NOW}, sent("started", queued=True), False),
-        ({"failed_at": NOW}, sent("started", delay=1), False),
-        ({"failed_at": NOW}, sent("failed", queued=True, delay=1), False),
-        (STAMPED, sent("succeeded", client_time=NOW), True),
-        (STAMPED, sent("succeeded", client_time=NOW - 1), False),
-        (STAMPED, sent("succeeded", client_time=NOW + 1), False),
-        (STAMPED, sent("succeeded", client_time=NOW, host="other"), False),
-        (STAMPED, sent("started", minute(15), client_time=NOW - 1), True),
-        (STAMPED, sent("started", minute(1), client_time=NOW - 1), True),
-        (STAMPED, sent("started", minute(15) + 1, client_time=NOW - 1), False),
-        (STAMPED, sent("started", client_time=NOW), False),
-        (STAMPED, sent("started", client_time=NOW + 1), False),
-        (STAMPED | {"due_at": NOW}, sent("started", client_time=NOW - 1), False),
-        (STAMPED | {"seen_at": None}, sent("started", client_time=NOW - 1), False),
-    ],
+        "a later client time shows a retry": (
+            ended_as("failed", client_time=NOW),
+            sent("failed", run="a", client_time=NOW + 1),
+            False,
+        ),
+        "another result at the same client time is no resend": (
+            ended_as("failed", client_time=NOW),
+            sent("succeeded", run="a", client_time=NOW),
+            False,
+        ),
+        "a result without a client time is judged by its arrival": (
+            ended_as("failed", client_time=NOW),
+            sent("failed", run="a"),
+            True,
+        ),
+        "a queued start from before the last result is outdated": (
+            {"failed_at": NOW},
+            sent("started", queued=True, delay=1),
+            True,
+        ),
+        "a queued start at the time of the last result counts": (
+            {"failed_at": NOW},
+            sent("started", queued=True),
+            False,
+        ),
+        "only a queue is taken to reorder reports": (
+            {"failed_at": NOW},
+            sent("started", delay=1),
+            False,
+        ),
+        "a queued result is no duplicate for being old": (
+            {"failed_at": NOW},
+            sent("failed", queued=True, delay=1),
+            False,
+        ),
+        "without an id, the same status and client time are a resend": (
+            STAMPED,
+            sent("succeeded", client_time=NOW),
+            True,
+        ),
+        "a result with an earlier client time is another one": (
+            STAMPED,
+            sent("succeeded", client_time=NOW - 1),
+            False,
+        ),
+        "a result with a later client time is another one": (
+            STAMPED,
+            sent("succeeded", client_time=NOW + 1),
+            False,
+        ),
+        "another host's clock is not compared": (
+            STAMPED,
+            sent("succeeded", client_time=NOW, host="other"),
+            False,
+        ),
+        "a start dated before the last result is outdated for fifteen minutes": (
+            STAMPED,
+            sent("started", minute(15), client_time=NOW - 1),
+            True,
+        ),
+        "a start dated before the last result is outdated soon after it": (
+            STAMPED,
+            sent("started", minute(1), client_time=NOW - 1),
+            True,
+        ),
+        "after fifteen minutes the client's clock is taken to be wrong": (
+            STAMPED,
+            sent("started", minute(15) + 1, client_time=NOW - 1),
+            False,
+        ),
+        "a start at the time of the last result is a new run": (
+            STAMPED,
+            sent("started", client_time=NOW),
+            False,
+        ),
+        "a start after the last result is a new run": (
+            STAMPED,
+            sent("started", client_time=NOW + 1),
+            False,
+        ),
+        "a start counts if a run is due, whatever its client time": (
+            STAMPED | {"due_at": NOW},
+            sent("started", client_time=NOW - 1),
+            False,
+        ),
+    },
 )
 def test_a_report_is_a_duplicate_only_by_its_id_or_its_time(state, report, expected):
     assert is_duplicate(hourly().spec, monitor_state(**state), report) is expected

@@ -39,7 +39,7 @@ def test_an_overtaken_report_from_a_queue_does_not_replace_newer_details(report,
 @table(
     ("fields", "state", "delay", "expected"),
     {
-        "a delayed old run waits for those after it": (
+        "after a delayed old run, later reports get a minute to arrive": (
             {},
             {},
             HOUR,
@@ -147,15 +147,31 @@ def test_an_old_run_moves_the_due_time_back_only_if_it_precedes_a_new_monitor(
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("alerting", "report", "due_at"),
-    [
-        (True, sent("succeeded", minute(6)), minute(60)),
-        (True, sent("succeeded", minute(7)), minute(60)),
-        (True, sent("succeeded", minute(6) - 1), NOW),
-        (True, sent("failed", minute(7)), NOW),
-        (False, sent("succeeded", minute(7)), NOW),
-    ],
+    {
+        "a success at the deadline makes up for the missed run": (
+            True,
+            sent("succeeded", minute(6)),
+            minute(60),
+        ),
+        "a success after the deadline makes up for it too": (
+            True,
+            sent("succeeded", minute(7)),
+            minute(60),
+        ),
+        "within the grace period the scheduled run is still expected": (
+            True,
+            sent("succeeded", minute(6) - 1),
+            NOW,
+        ),
+        "a failure makes up for nothing": (True, sent("failed", minute(7)), NOW),
+        "without an alert the scheduled run is still expected": (
+            False,
+            sent("succeeded", minute(7)),
+            NOW,
+        ),
+    },
 )
 def test_a_manual_success_moves_only_a_missed_due_time(alerting, report, due_at):
     assert (

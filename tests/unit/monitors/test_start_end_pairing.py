@@ -263,10 +263,28 @@ def test_a_report_is_delayed_after_five_seconds_or_if_it_was_queued(fields, expe
         "too early for the next run, it continues": ({}, {}, ("a",), minute(55) - 1, True),
         "an expired run gives way to a due one": ({}, {"expired": True}, (), minute(60), False),
         "an expired run goes on if none is due": ({}, {"expired": True}, (), minute(9), True),
-        "an expired run needs an id": ({}, {"id": "", "expired": True}, (), minute(9), False),
+        "without an id, no start continues an expired run": (
+            {},
+            {"id": "", "expired": True},
+            (),
+            minute(9),
+            False,
+        ),
         "without ids, a due run is a new one": ({}, {"id": ""}, (), minute(60), False),
-        "a short silence is no death": ({}, {"seen_at": minute(30)}, ("a",), minute(60), True),
-        "a long silence is a death": ({}, {"seen_at": minute(30)}, ("a",), minute(60) + 1, False),
+        "a run goes on if it is silent no longer than it has shown life": (
+            {},
+            {"seen_at": minute(30)},
+            ("a",),
+            minute(60),
+            True,
+        ),
+        "a run that is silent longer than it has shown life gives way": (
+            {},
+            {"seen_at": minute(30)},
+            ("a",),
+            minute(60) + 1,
+            False,
+        ),
         "a run heard of lately goes on": ({}, {"seen_at": minute(40)}, ("a",), minute(60), True),
         "without a schedule no new run is due": ({"schedule": None}, {}, ("a",), minute(60), True),
         "with longest_run it goes on through its grace": (
@@ -290,7 +308,7 @@ def test_a_report_is_delayed_after_five_seconds_or_if_it_was_queued(fields, expe
             minute(60) + 1,
             False,
         ),
-        "heartbeats of two runs could not be told apart": (
+        "a run with heartbeats goes on, as two runs' could not be told apart": (
             {"longest_run": DAY},
             {"has_heartbeat": True},
             ("a",),
@@ -457,18 +475,30 @@ def test_the_last_ten_ends_are_remembered_each_once():
 @table(
     ("schedule", "until", "run", "failures", "counted_until"),
     {
-        "retries are free until the next run may report": (HOURLY, 0, {}, 3, minute(55)),
-        "without a schedule they are free for a day": (None, 0, {}, 3, NOW + DAY),
+        "a first failure counts, and covers retries until the next run may report": (
+            HOURLY,
+            0,
+            {},
+            3,
+            minute(55),
+        ),
+        "without a schedule it covers the retries of a day": (None, 0, {}, 3, NOW + DAY),
         "a retry at the next time counts again": (HOURLY, NOW, {}, 3, minute(55)),
         "an earlier retry does not count": (HOURLY, NOW + 1, {}, 2, NOW + 1),
-        "its timeout was counted already": (
+        "a run that was counted at its timeout does not count again": (
             HOURLY,
             0,
             {"expired": True, "is_counted": True},
             2,
             minute(55),
         ),
-        "its timeout was not counted": (HOURLY, 0, {"expired": True}, 3, minute(55)),
+        "a run that was not counted at its timeout counts now": (
+            HOURLY,
+            0,
+            {"expired": True},
+            3,
+            minute(55),
+        ),
         "a run that came back to life fails anew": (HOURLY, 0, {"is_counted": True}, 3, minute(55)),
     },
 )

@@ -45,14 +45,20 @@ from tocsin.domain.monitors.transitions import build_signal, next_check, set_hea
             minute(1) - 1,
             {"changes": []},
         ),
-        "a due time that moves back ends it too": (
+        "a due time that moves back also ends the lateness": (
             {"due_at": NOW},
             minute(-60),
             "up",
             minute(2),
             {"changes": ["late", "up"]},
         ),
-        "lateness is recorded at its end": ({"due_at": NOW}, NOW, "up", minute(2), {"changes": []}),
+        "a lateness that goes on is not recorded yet": (
+            {"due_at": NOW},
+            NOW,
+            "up",
+            minute(2),
+            {"changes": []},
+        ),
         "it was late before it went down": (
             {"due_at": NOW},
             NOW,
@@ -60,14 +66,14 @@ from tocsin.domain.monitors.transitions import build_signal, next_check, set_hea
             minute(2),
             {"changes": ["late", "down"]},
         ),
-        "it came up only at the due time": (
+        "a monitor that came up at the due time was not late": (
             {"due_at": NOW, "since": NOW},
             NOW,
             "down",
             minute(2),
             {"changes": ["down"]},
         ),
-        "it came up only after the due time": (
+        "a monitor that came up after the due time was not late": (
             {"due_at": NOW, "since": NOW + 1},
             NOW,
             "down",
@@ -120,26 +126,46 @@ def test_the_history_gets_each_change_and_a_lateness_of_a_minute(
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("trouble", "fields", "expected"),
-    [
-        ("failed", {}, {"count": 2, "error": "crash", "output": "trace", "hint": None}),
-        ("failed", {"failures": 0, "error": None, "output": None}, {"count": 1, "cause": None}),
-        (
+    {
+        "a failure has its count, error and output": (
+            "failed",
+            {},
+            {"count": 2, "error": "crash", "output": "trace", "hint": None},
+        ),
+        "a failure counts at least once, and without an error is not grouped": (
+            "failed",
+            {"failures": 0, "error": None, "output": None},
+            {"count": 1, "cause": None},
+        ),
+        "a miss counts misses, shows the obstacle, and is grouped with other misses": (
             "missed",
             {},
             {"count": 3, "error": "no quota", "output": None, "cause": "monitor:missed"},
         ),
-        ("never_reported", {}, {"error": "no quota", "hint": None}),
-        ("overrun", {}, {"cause": None, "error": "crash"}),
-        ("silent", {}, {"outage_end": None}),
-        (
+        "a monitor that never reported shows the obstacle, but no hint about time zones": (
+            "never_reported",
+            {},
+            {"error": "no quota", "hint": None},
+        ),
+        "an overrun keeps its error, and is not grouped with others": (
+            "overrun",
+            {},
+            {"cause": None, "error": "crash"},
+        ),
+        "without a recorded outage none is named": ("silent", {}, {"outage_end": None}),
+        "a report lost in an outage names that outage instead of old output": (
             "silent",
             {"outage": Outage(start=minute(-9), end=minute(-2))},
             {"since": minute(-9), "outage_end": minute(-2), "output": None, "hint": OUTAGE_HINT},
         ),
-        ("failed", {"outage": Outage(start=minute(-9), end=minute(-2))}, {"outage_end": None}),
-    ],
+        "a failure does not name an earlier outage": (
+            "failed",
+            {"outage": Outage(start=minute(-9), end=minute(-2))},
+            {"outage_end": None},
+        ),
+    },
 )
 def test_a_signal_has_the_details_that_fit_its_problem(trouble, fields, expected):
     known = {
