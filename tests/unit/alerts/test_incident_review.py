@@ -13,6 +13,7 @@ from tests.support.alerts.states import (
 from tests.support.build import DAY, HOUR, NOW
 from tests.support.fields import assert_fields
 from tests.support.monitors.states import minute
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, raise_severity
 from tocsin.domain.alerts.incident_review import next_review_time, review_incident
@@ -123,17 +124,26 @@ def test_only_unsilenced_alerts_give_an_incident_its_routing_and_severity():
     assert review({}, quiet, tolerated).muted
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "time"),
-    [
-        ({}, minute(60)),
-        ({"expires_at": minute(9)}, minute(9)),
-        ({"remind": HOUR, "notified_at": minute(-9)}, minute(51)),
-        ({"wait_ends_at": minute(5)}, minute(5)),
-        ({"silenced_until": minute(20), "expires_at": minute(9)}, minute(20)),
-        ({"silenced_until": NOW}, minute(60)),
-        ({"silenced_until": minute(-1)}, minute(60)),
-    ],
+    {
+        "without a timer it is reviewed hourly": ({}, minute(60)),
+        "it is reviewed when it expires, so that it closes then": (
+            {"expires_at": minute(9)},
+            minute(9),
+        ),
+        "a reminder counts from the last message": (
+            {"remind": HOUR, "notified_at": minute(-9)},
+            minute(51),
+        ),
+        "it is reviewed when a subject's wait ends": ({"wait_ends_at": minute(5)}, minute(5)),
+        "a silence suspends the expiry until its own end": (
+            {"silenced_until": minute(20), "expires_at": minute(9)},
+            minute(20),
+        ),
+        "a silence that ends now sets no timer": ({"silenced_until": NOW}, minute(60)),
+        "a silence that has ended sets no timer": ({"silenced_until": minute(-1)}, minute(60)),
+    },
 )
 def test_the_next_review_is_at_the_first_timer_that_no_silence_stops(state, time):
     assert next_review_time(incident_state(**state), POLICY, NOW) == time

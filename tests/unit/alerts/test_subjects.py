@@ -36,7 +36,12 @@ def test_a_threshold_or_a_next_chance_tolerates_single_runs(fields, expected):
         "the very next run has ended it": (HOURLY, False, minute(120) - 1, True),
         "the second run is too late": (HOURLY, False, minute(120), False),
         "any later recovery is too late": (HOURLY, False, minute(121), False),
-        "its application owns the settings": (HOURLY, True, NOW, False),
+        "a monitor of check-ins gets its tolerance from its application": (
+            HOURLY,
+            True,
+            NOW,
+            False,
+        ),
         "less often than hourly is not frequent": (every(HOUR + 1), False, NOW, False),
         "a shorter interval is frequent too": (every(MINUTE), False, minute(1), True),
         "without a schedule there is no next run": (None, False, NOW, False),
@@ -130,24 +135,32 @@ def test_an_entry_combines_the_signal_with_the_definition(info, signal, expected
 RERUN = "To run this one-off job again: `tocsin runs retry 7`"
 
 
-@pytest.mark.parametrize(
+@table(
     ("info", "signal", "hint"),
-    [
-        ({}, {}, RERUN),
-        ({}, {"hint": "Look."}, f"Look. {RERUN}"),
-        ({"one_off": False}, {}, None),
-        ({"kind": "monitor"}, {}, None),
-        ({}, {"execution_id": None}, None),
-        ({}, {"unfinished": 1}, None),
-        ({}, {"trouble": "late"}, None),
-        ({"job_spec": ONCE}, {}, RERUN),
-        ({"job_spec": build.spec(build.at(NOW))}, {"may_have_worked": True}, RERUN),
-        (
+    {
+        "no later run makes up for a one-off job, so the retry is named": ({}, {}, RERUN),
+        "the advice follows the signal's own hint": ({}, {"hint": "Look."}, f"Look. {RERUN}"),
+        "a recurring job needs no advice": ({"one_off": False}, {}, None),
+        "a monitor's run cannot be retried": ({"kind": "monitor"}, {}, None),
+        "without a run there is nothing to retry": ({}, {"execution_id": None}, None),
+        "an unfinished run may yet succeed": ({}, {"unfinished": 1}, None),
+        "a late run is not lost": ({}, {"trouble": "late"}, None),
+        "a clear failure is safe to retry even if calls must never repeat": (
+            {"job_spec": ONCE},
+            {},
+            RERUN,
+        ),
+        "an untracked job may repeat a call that may have worked": (
+            {"job_spec": build.spec(build.at(NOW))},
+            {"may_have_worked": True},
+            RERUN,
+        ),
+        "a call that may have worked and must never repeat needs a check": (
             {"job_spec": ONCE},
             {"may_have_worked": True},
             "Check whether the work is done before you decide about it in `tocsin undone`.",
         ),
-    ],
+    },
 )
 def test_a_lost_one_off_job_says_how_to_recover_it(info, signal, hint):
     given = signal_of(**{"execution_id": "7"} | signal)

@@ -15,7 +15,12 @@ from tocsin.domain.alerts.announcements.decision import decide_announcement
     {
         "after five minutes it is announced": (minute(-5), NOW + DAY, "now", None),
         "until then it may still start": (minute(-5) + 1, NOW + DAY, "if_blocked", NOW + 1),
-        "a wait that ends soon is awaited": (minute(-10), minute(60), "if_blocked", minute(65)),
+        "a wait that ends within seventy minutes is left to end as a miss": (
+            minute(-10),
+            minute(60),
+            "if_blocked",
+            minute(65),
+        ),
         "a longer wait is announced now": (minute(-10), minute(60) + 1, "now", None),
     },
 )

@@ -36,9 +36,14 @@ TOLD = {"received": notified(), "alerted_at": NOW}
             ("due", minute(3)),
         ),
         "an overdue alert is due now": ({}, {}, {"pending": "opened"}, ("due", NOW)),
-        "nothing is sent or queued": ({}, {}, {}, ("none", None)),
+        "without a sent or queued message no alert is promised": ({}, {}, {}, ("none", None)),
         "a lone subject that flaps is known as down": ({"subjects": 1}, {}, TOLD, ("sent", None)),
-        "it ended before a message was due": (closed_as("recovered"), {}, TOLD, ("none", None)),
+        "a problem that ended before its message was due gets none": (
+            closed_as("recovered"),
+            {},
+            TOLD,
+            ("none", None),
+        ),
         "a closed incident has no second chance": (
             closed_as("recovered"),
             {"waits_until": minute(9)},

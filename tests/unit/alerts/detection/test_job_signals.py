@@ -115,7 +115,7 @@ def test_a_stopped_job_alerts_only_for_runs_that_were_requested_later(status):
     ("trouble", "count", "unfinished", "paused"),
     {
         "enough failures pause it": ("failed", 3, 0, True),
-        "enough of them have finished": ("failed", 4, 1, True),
+        "an unfinished run does not matter if enough others have failed": ("failed", 4, 1, True),
         "a run that may yet succeed does not count": ("failed", 3, 1, False),
         "missed runs are no failures": ("missed", 3, 0, False),
     },
@@ -208,8 +208,18 @@ def test_the_hint_says_which_calls_may_have_worked_and_whose_timeout_to_raise(at
             {"error": "answered 503; still waiting"},
         ),
         "a stale run lacks its worker": ({"trouble": "stale"}, {}, None, {"lacks_worker": True}),
-        "no runner has taken it": ({}, {"waiting_for": "a runner"}, None, {"lacks_worker": True}),
-        "nothing has started the run": ({}, {}, ErrorKind.NOT_STARTED, {"lacks_worker": True}),
+        "a run that waits for a runner lacks its worker": (
+            {},
+            {"waiting_for": "a runner"},
+            None,
+            {"lacks_worker": True},
+        ),
+        "a run that nothing has started lacks its worker": (
+            {},
+            {},
+            ErrorKind.NOT_STARTED,
+            {"lacks_worker": True},
+        ),
     },
 )
 def test_a_targets_description_replaces_only_the_attempts_own_error(
@@ -227,15 +237,21 @@ def test_a_targets_description_replaces_only_the_attempts_own_error(
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "expected"),
-    [
-        ({}, {"count": 1, "at": NOW}),
-        ({"skipped_count": 4, "finished_at": minute(9)}, {"count": 4, "at": minute(9)}),
-        ({"reason": Reason.UPSTREAM}, {"error": "skipped after waiting for its parents"}),
-    ],
+    {
+        "a single skipped run is one miss": ({}, {"count": 1, "at": NOW}),
+        "a skipped range counts each of its times, as of its end": (
+            {"skipped_count": 4, "finished_at": minute(9)},
+            {"count": 4, "at": minute(9)},
+        ),
+        "a run that gave up blames its parents": (
+            {"reason": Reason.UPSTREAM},
+            {"error": "skipped after waiting for its parents"},
+        ),
+    },
 )
-def test_a_miss_counts_all_the_times_that_its_run_stands_for(fields, expected):
+def test_a_miss_says_how_many_times_were_missed_and_why(fields, expected):
     assert_fields(miss_signal(build.execution(JOB, state=State.SKIPPED, **fields)), expected)
 
 

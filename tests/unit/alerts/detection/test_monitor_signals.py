@@ -66,7 +66,12 @@ def test_a_manual_close_holds_until_the_next_miss_and_during_a_run():
             minute(10),
             {"trouble": "never_reported", "at": minute(66)},
         ),
-        "a doubt is no miss": ({}, {"health": "unknown", "alerting": True}, minute(10), None),
+        "a closed warning about an outage of Tocsin does not return": (
+            {},
+            {"health": "unknown", "alerting": True},
+            minute(10),
+            None,
+        ),
         "no schedule means no miss": ({"schedule": None}, down_with("failed"), minute(10), None),
         "an old failure that had no incident alerts": (
             {},
@@ -110,7 +115,7 @@ def test_a_manual_close_holds_until_the_next_miss_and_during_a_run():
             minute(10),
             {"at": minute(126)},
         ),
-        "an interval counts from the close": (
+        "an interval's further misses are counted from the close": (
             {"misses": 3, "schedule": every(HOUR)},
             down_with("failed", due_at=NOW),
             minute(10),

@@ -59,10 +59,22 @@ def test_a_due_scheduled_run_lacks_proof_unless_it_succeeded_or_was_skipped_by_c
         "the third counts only at its deadline": (THREE, {}, END - 1, None, END),
         "future times do not count": ([*THREE, failed(4), failed(5)], {}, END, {"at": END}, None),
         "a rule can tolerate more": (THREE, {"rule": Rule(failures=4)}, END, None, None),
-        "a close at the last run covers it": (THREE, {"dismissed_at": END}, END, None, None),
-        "a later close covers it too": (THREE, {"dismissed_at": END + 1}, END, None, None),
+        "a warning that was closed at the last run's end stays closed": (
+            THREE,
+            {"dismissed_at": END},
+            END,
+            None,
+            None,
+        ),
+        "a warning that was closed later stays closed too": (
+            THREE,
+            {"dismissed_at": END + 1},
+            END,
+            None,
+            None,
+        ),
         "a run after the close warns": (THREE, {"dismissed_at": END - 1}, END, {"count": 3}, None),
-        "an earlier success proves nothing": (
+        "a success before the three times does not prove them": (
             [ended(0, State.SUCCEEDED), *THREE],
             {},
             END,
@@ -70,7 +82,13 @@ def test_a_due_scheduled_run_lacks_proof_unless_it_succeeded_or_was_skipped_by_c
             None,
         ),
         "a success restarts the count": ([ended(1, State.SUCCEEDED), *THREE], {}, END, None, None),
-        "a person's skip is proof": ([*THREE, skipped(4, Reason.REQUESTED)], {}, END, None, None),
+        "a person's skip restarts the count like a success": (
+            [*THREE, skipped(4, Reason.REQUESTED)],
+            {},
+            END,
+            None,
+            None,
+        ),
         "a backfill is no proof": (
             [*THREE, ended(4, State.SUCCEEDED, trigger=TriggerKind.BACKFILL)],
             {},

@@ -51,9 +51,24 @@ def group(signals, rule=None, info=None, *, incident=None, silences=()):
         "a stopped job opens none": ([FAILED], {}, {"stopped_at": NOW}, []),
         "a success closes it": ([FAILED, UP], {}, {}, ["failed, recovered"]),
         "a relapse reopens it": ([FAILED, UP, FAILED], {}, {}, ["failed"]),
-        "a pause separates them": ([FAILED, PAUSED, FAILED], {}, {}, ["failed, paused", "failed"]),
-        "a join changes no entry": ([LATE, replace(FAILED, joins_only=True)], {}, {}, ["late"]),
-        "a success ends a failure": ([FAILED, replace(LATE, after_success=True)], {}, {}, ["late"]),
+        "a failure after a pause opens a new incident": (
+            [FAILED, PAUSED, FAILED],
+            {},
+            {},
+            ["failed, paused", "failed"],
+        ),
+        "a signal that only joins leaves a member's problem as it is": (
+            [LATE, replace(FAILED, joins_only=True)],
+            {},
+            {},
+            ["late"],
+        ),
+        "a delay after a success replaces the failure": (
+            [FAILED, replace(LATE, after_success=True)],
+            {},
+            {},
+            ["late"],
+        ),
         "a slow success becomes an overrun": (
             [FAILED, replace(LATE, lasted=9)],
             {"longest": 8},
@@ -71,7 +86,12 @@ def group(signals, rule=None, info=None, *, incident=None, silences=()):
         "a repeated warning stays one": ([UNPROVEN, UNPROVEN], {}, {}, ["unproven"]),
         "a subject in an incident gets no warning": ([LATE, UNPROVEN], {}, {}, ["late"]),
         "alerts replace warnings": ([UNPROVEN, FAILED], {}, {}, ["unproven, superseded", "failed"]),
-        "a tolerated failure leaves it": ([UNPROVEN, FAILED], {"failures": 2}, {}, ["unproven"]),
+        "a tolerated failure leaves the warning": (
+            [UNPROVEN, FAILED],
+            {"failures": 2},
+            {},
+            ["unproven"],
+        ),
         "a second chance leaves the warning": ([UNPROVEN, IN_ITS_CHANCE], {}, {}, ["unproven"]),
         "a signal that only joins leaves the warning": (
             [UNPROVEN, replace(LATE, joins_only=True)],
@@ -96,7 +116,12 @@ def group(signals, rule=None, info=None, *, incident=None, silences=()):
         "exactly the allowed share is tolerated": ([share(8)], {"failures": 2}, {}, []),
         "a subject's own tolerance counts too": ([share(9)], {}, {"failures": 2}, ["degraded"]),
         "one success does not end the warning": ([share(9), UP], {"failures": 2}, {}, ["degraded"]),
-        "over half the limit warns": ([share(9), share(5, UP)], {"failures": 2}, {}, ["degraded"]),
+        "the warning lasts above half the limit": (
+            [share(9), share(5, UP)],
+            {"failures": 2},
+            {},
+            ["degraded"],
+        ),
         "the warning ends at half the limit": (
             [share(9), share(4, UP)],
             {"failures": 2},
@@ -104,7 +129,7 @@ def group(signals, rule=None, info=None, *, incident=None, silences=()):
             ["degraded, recovered"],
         ),
         "a pause ends the warning": ([share(9), PAUSED], {"failures": 2}, {}, ["degraded, paused"]),
-        "a job that alerts each time needs no warning": (
+        "a job whose failures were announced anyway needs no warning": (
             [IN_ITS_CHANCE, share(9, follows_alert=True)],
             {},
             {"failures": 2},

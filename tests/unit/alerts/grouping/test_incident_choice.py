@@ -109,7 +109,7 @@ TWINS = failing("degraded", "component", tags=("twin_hosts",))
         "the same cause within five minutes joins": ({}, {}, {}, True),
         "another cause is another outage": ({"cause": "other"}, {}, {}, False),
         "a later failure is another outage": ({"joined_at": minute(-6)}, {}, {}, False),
-        "a silent subject joins at any time": (
+        "a monitor that is silent since an outage of Tocsin joins at any time": (
             {"joined_at": minute(-6)},
             {},
             {"subject": failing("silent")},
@@ -118,14 +118,34 @@ TWINS = failing("degraded", "component", tags=("twin_hosts",))
         "another severity does not keep it out": ({"severity": "warning"}, {}, {}, True),
         "a job stays apart from one-off calls": ({"expires_at": minute(9)}, {}, {}, False),
         "one-off calls share an incident": ({"expires_at": minute(9)}, {"one_off": True}, {}, True),
-        "the incident has a further channel": ({"route": ("email", "chat")}, {}, {}, False),
-        "the alert has a further channel": ({}, {}, {"channels": ("email", "chat")}, False),
+        "it stays out of an incident that a further channel would hear of": (
+            {"route": ("email", "chat")},
+            {},
+            {},
+            False,
+        ),
+        "it stays out of an incident that lacks one of its channels": (
+            {},
+            {},
+            {"channels": ("email", "chat")},
+            False,
+        ),
         "other reminders keep it out": ({"remind": HOUR}, {}, {}, False),
         "the last place can be taken": ({"subjects": 9_999}, {}, {}, True),
         "a full incident takes nobody new": ({"subjects": 10_000}, {}, {}, False),
         "a full incident takes a member back": ({"subjects": 10_000}, {"id": "parent"}, {}, True),
-        "a quiet subject joins at the same severity": ({}, {}, {"subject": TWINS}, True),
-        "a quiet one would hide there": ({}, {}, {"subject": TWINS, "severity": "warning"}, False),
+        "a subject that joins without a message needs the same severity": (
+            {},
+            {},
+            {"subject": TWINS},
+            True,
+        ),
+        "without a message it would hide in an incident of another severity": (
+            {},
+            {},
+            {"subject": TWINS, "severity": "warning"},
+            False,
+        ),
         "a parent takes it for any cause": ({"cause": "other"}, {"parent": "parent"}, {}, True),
         "a warning does not join its parent": (
             {"cause": "failed_share"},
@@ -216,13 +236,21 @@ def test_an_incident_is_recent_for_ten_minutes_after_a_recovery(state, recovered
     assert known.find_open("sync") is None
 
 
-@pytest.mark.parametrize(
+@table(
     ("options", "key", "expected"),
-    [
-        ({}, "new", {"revision": 1, "failure_keys": ("old", "other", "new")}),
-        ({"visible": False}, "old", {"revision": 0, "failure_keys": ("old", "other")}),
-        ({}, None, {"failure_keys": ("old", "other")}),
-    ],
+    {
+        "a new kind of failure is remembered, and messages need an update": (
+            {},
+            "new",
+            {"revision": 1, "failure_keys": ("old", "other", "new")},
+        ),
+        "a known failure is kept once, and a hidden change needs no update": (
+            {"visible": False},
+            "old",
+            {"revision": 0, "failure_keys": ("old", "other")},
+        ),
+        "a problem without a failure key adds none": ({}, None, {"failure_keys": ("old", "other")}),
+    },
 )
 def test_saving_counts_visible_changes_and_remembers_new_failure_keys(options, key, expected):
     state = incident_state(failure_keys=("old", "other"))

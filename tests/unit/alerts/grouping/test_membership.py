@@ -94,8 +94,20 @@ def test_a_relapse_leaves_the_healthy_time_out_of_the_downtime(subjects, since, 
             {"down": 2, "subjects": 2, "joined_at": NOW, "newest": ("sync",), "expires_at": None},
         ),
         "a member is not counted twice": ({}, False, {}, True, {"down": 2, "subjects": 1}),
-        "a member gets a later time": ({"joined_at": NOW}, False, {}, True, {"joined_at": NOW + 1}),
-        "the count orders a newcomer": ({"joined_at": NOW}, False, {}, False, {"joined_at": NOW}),
+        "a returning member is placed after the last message, so it is news": (
+            {"joined_at": NOW},
+            False,
+            {},
+            True,
+            {"joined_at": NOW + 1},
+        ),
+        "a newcomer at the same instant is news by the count of subjects": (
+            {"joined_at": NOW},
+            False,
+            {},
+            False,
+            {"joined_at": NOW},
+        ),
         "a one-off call extends the expiry": (
             {"expires_at": minute(9)},
             True,
@@ -322,7 +334,6 @@ def test_a_silenced_alert_changes_only_a_silenced_incident(incident_until, alert
                 "notify_recovery": True,
             },
         ),
-        "a count below zero closes it too": ({"down": 0}, "failed", "recovered", {"open": False}),
         "it stays open while another is down": (
             {"down": 2},
             "failed",
@@ -341,13 +352,18 @@ def test_a_silenced_alert_changes_only_a_silenced_incident(incident_until, alert
             "paused",
             {"has_recovery": True},
         ),
-        "a warning about a doubt ends quietly": (
+        "a mere warning about a report lost in an outage ends quietly": (
             {"severity": "warning"},
             "silent",
             "recovered",
             {"notify_recovery": False},
         ),
-        "a critical doubt ends with news": ({}, "silent", "recovered", {"notify_recovery": True}),
+        "the same problem's end is announced if it was critical": (
+            {},
+            "silent",
+            "recovered",
+            {"notify_recovery": True},
+        ),
         "another warning's end is announced": (
             {"severity": "warning"},
             "late",

@@ -179,7 +179,12 @@ def test_a_message_that_notifies_nobody_leaves_a_reminder_due(message, pending):
 @table(
     ("first_combined_id", "message", "combined", "sequence"),
     {
-        "a retry may be dropped as a duplicate": (None, "opened", None, 1),
+        "a retry keeps its key, so that the receiver can drop a duplicate": (
+            None,
+            "opened",
+            None,
+            1,
+        ),
         "another type is another message": (None, "escalated", None, 2),
         "joining a combined message makes it new": (None, "opened", "storm", 2),
         "leaving a combined message makes it new": ("storm", "opened", None, 2),
@@ -234,103 +239,262 @@ def next_message(state, entry):
     return after.pending and (after.pending, after.due_at)
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "entry", "expected"),
-    [
-        ({}, {}, ("opened", NOW)),
-        ({}, {"channel": "chat"}, None),
-        (ESCALATED, {}, ("escalated", NOW)),
-        ({"silenced_until": minute(9)}, {}, None),
-        ({"is_unannounced": True}, {}, None),
-        ({"is_unannounced": True}, {"unconfirmed": notified()}, ("opened", NOW)),
-        ({"is_unannounced": True, "reminded_at": NOW}, TOLD, ("reminder", NOW)),
-        ({}, TOLD, None),
-        (ESCALATED, TOLD, ("escalated", NOW)),
-        (ESCALATED, {"received": notified(escalated_at=NOW)}, None),
-        (ESCALATED, {"received": notified(escalated_at=NOW + 1)}, None),
-        (ESCALATED | {"escalate_to": ("chat",)}, TOLD, None),
-        ({}, {"received": notified("closed", open=False)}, ("reopened", NOW)),
-        ({}, TOLD | {"unconfirmed": notified("closed", open=False)}, ("reopened", NOW)),
-        (
+    {
+        "a channel that has had nothing gets the alert": ({}, {}, ("opened", NOW)),
+        "a channel outside the incident gets nothing": ({}, {"channel": "chat"}, None),
+        "an escalation's channel gets the escalation as its first message": (
+            ESCALATED,
+            {},
+            ("escalated", NOW),
+        ),
+        "a silence holds the alert back": ({"silenced_until": minute(9)}, {}, None),
+        "people hear nothing during a second chance": ({"is_unannounced": True}, {}, None),
+        "an alert that may have arrived is sent again despite a second chance": (
+            {"is_unannounced": True},
+            {"unconfirmed": notified()},
+            ("opened", NOW),
+        ),
+        "a channel that has the alert is reminded despite a second chance": (
+            {"is_unannounced": True, "reminded_at": NOW},
+            TOLD,
+            ("reminder", NOW),
+        ),
+        "a channel that is up to date gets nothing": ({}, TOLD, None),
+        "an escalation is news to a channel that has the alert": (
+            ESCALATED,
+            TOLD,
+            ("escalated", NOW),
+        ),
+        "an escalation is sent only once": (
+            ESCALATED,
+            {"received": notified(escalated_at=NOW)},
+            None,
+        ),
+        "an escalation older than the one that it has is no news": (
+            ESCALATED,
+            {"received": notified(escalated_at=NOW + 1)},
+            None,
+        ),
+        "an escalation to another channel is no news here": (
+            ESCALATED | {"escalate_to": ("chat",)},
+            TOLD,
+            None,
+        ),
+        "a channel that was told of a recovery hears of the relapse": (
+            {},
+            {"received": notified("closed", open=False)},
+            ("reopened", NOW),
+        ),
+        "a recovery that may have arrived is corrected too": (
+            {},
+            TOLD | {"unconfirmed": notified("closed", open=False)},
+            ("reopened", NOW),
+        ),
+        "in a silence, a channel that knows it as closed hears of no acknowledgement": (
             {"silenced_until": minute(9), "acknowledged_at": NOW},
             {"received": notified(open=False)},
             None,
         ),
-        ({}, {"received": notified(severity="warning")}, ("reminder", NOW)),
-        ({"severity": "warning"}, TOLD, None),
-        ({}, {"received": notified(acknowledged_at=minute(-1))}, ("reopened", NOW)),
-        ({"acknowledged_at": NOW}, TOLD, ("acknowledged", NOW)),
-        ({"acknowledged_at": NOW}, {"received": notified(acknowledged_at=NOW)}, None),
-        ({}, TOLD | {"unconfirmed": notified("reminder")}, ("reminder", NOW)),
-        ({}, TOLD | {"unconfirmed": notified("acknowledged")}, ("changed", NOW)),
-        ({"unreached": (("chat", "gone"),)}, TOLD, ("grew", NOW)),
-        ({"unreached": (("email", "gone"),)}, TOLD, None),
-        ({"unreached": (("chat", "gone"),)}, {"received": notified(unreached=("chat",))}, None),
-        ({}, {"received": notified(reminded_at=NOW)}, None),
-        ({"revision": 1}, TOLD, ("changed", minute(1))),
-        ({}, TOLD | {"received": notified(revision=1)}, ("changed", minute(1))),
-        ({"revision": 1}, {"received": notified()}, None),
-        ({"revision": 1, "silenced_until": minute(9)}, TOLD, None),
-        ({"revision": 1}, TOLD | {"updated_at": minute(1)}, ("changed", minute(2))),
-        ({"revision": 1}, TOLD | {"updated_at": minute(1) + 1}, ("changed", NOW)),
-        (GROWN | {"revision": 1}, TOLD | {"growths": 1}, ("changed", minute(1))),
-        ({"joined_at": NOW}, TOLD, None),
-        (
+        "a higher severity alerts again": (
+            {},
+            {"received": notified(severity="warning")},
+            ("reminder", NOW),
+        ),
+        "a lower severity is no news": ({"severity": "warning"}, TOLD, None),
+        "the end of an acknowledgement alerts again": (
+            {},
+            {"received": notified(acknowledged_at=minute(-1))},
+            ("reopened", NOW),
+        ),
+        "an acknowledgement is announced": ({"acknowledged_at": NOW}, TOLD, ("acknowledged", NOW)),
+        "an acknowledgement is announced only once": (
+            {"acknowledged_at": NOW},
+            {"received": notified(acknowledged_at=NOW)},
+            None,
+        ),
+        "a reminder that may not have arrived is sent again": (
+            {},
+            TOLD | {"unconfirmed": notified("reminder")},
+            ("reminder", NOW),
+        ),
+        "an unconfirmed acknowledgement that no longer holds is corrected by an update": (
+            {},
+            TOLD | {"unconfirmed": notified("acknowledged")},
+            ("changed", NOW),
+        ),
+        "the other channels are told at once that one cannot be reached": (
+            {"unreached": (("chat", "gone"),)},
+            TOLD,
+            ("grew", NOW),
+        ),
+        "a channel is not told that it cannot be reached itself": (
+            {"unreached": (("email", "gone"),)},
+            TOLD,
+            None,
+        ),
+        "an unreachable channel is named only once": (
+            {"unreached": (("chat", "gone"),)},
+            {"received": notified(unreached=("chat",))},
+            None,
+        ),
+        "a reminder older than the one that it has is no news": (
+            {"reminded_at": NOW},
+            {"received": notified(reminded_at=NOW + 1)},
+            None,
+        ),
+        "a change updates the message a minute after the last update": (
+            {"revision": 1},
+            TOLD,
+            ("changed", minute(1)),
+        ),
+        "without a message of its own there is nothing to update": (
+            {"revision": 1},
+            {"received": notified()},
+            None,
+        ),
+        "a silence holds updates back": ({"revision": 1, "silenced_until": minute(9)}, TOLD, None),
+        "an update dated up to a minute ahead still delays the next": (
+            {"revision": 1},
+            TOLD | {"updated_at": minute(1)},
+            ("changed", minute(2)),
+        ),
+        "an update dated further ahead means that the clock was set back": (
+            {"revision": 1},
+            TOLD | {"updated_at": minute(1) + 1},
+            ("changed", NOW),
+        ),
+        "an update does not wait for the longer gap before an alert about growth": (
+            GROWN | {"revision": 1},
+            TOLD | {"growths": 1},
+            ("changed", minute(1)),
+        ),
+        "a lone subject that the channel knows as down is no news": (
+            {"joined_at": NOW},
+            TOLD,
+            None,
+        ),
+        "a relapse from before a person's silence is still announced": (
             {"joined_at": NOW, "newest_owed": (NOW, 1), "silenced_until": minute(9)},
             {"received": notified(open=False)},
             ("reopened", NOW),
         ),
-        (
+        "a silence owes nothing for a subject that the channel has heard of": (
             {"newest_owed": (minute(-60), 1), "silenced_until": minute(9)},
             {"received": notified(open=False)},
             None,
         ),
-    ],
+    },
 )
 def test_an_open_incident_sends_the_most_urgent_news_that_a_channel_lacks(state, entry, expected):
     assert next_message(state, entry) == expected
 
 
-@pytest.mark.parametrize(
+@table(
     ("state", "entry", "expected"),
-    [
-        (closed_as("recovered"), {}, None),
-        (closed_as("recovered"), TOLD, ("closed", NOW)),
-        (closed_as("recovered"), {"pending": "opened"}, ("closed", NOW)),
-        (closed_as("recovered"), {"unconfirmed": notified()}, ("closed", NOW)),
-        (closed_as("recovered"), {"received": notified(open=False)}, None),
-        (closed_as("recovered", NOW - DAY), {"unconfirmed": notified()}, ("closed", NOW)),
-        (closed_as("recovered", NOW - DAY - 1), {"unconfirmed": notified()}, None),
-        (closed_as("recovered", notify_recovery=False), TOLD, None),
-        (
+    {
+        "a channel that had no alert gets no recovery": (closed_as("recovered"), {}, None),
+        "a channel that has the alert gets the recovery": (
+            closed_as("recovered"),
+            TOLD,
+            ("closed", NOW),
+        ),
+        "a queued alert becomes a recovery, so a short failure is not lost": (
+            closed_as("recovered"),
+            {"pending": "opened"},
+            ("closed", NOW),
+        ),
+        "an alert that may have arrived gets its recovery": (
+            closed_as("recovered"),
+            {"unconfirmed": notified()},
+            ("closed", NOW),
+        ),
+        "a recovery is sent only once": (
+            closed_as("recovered"),
+            {"received": notified(open=False)},
+            None,
+        ),
+        "a channel that was never reached is tried for a day": (
+            closed_as("recovered", NOW - DAY),
+            {"unconfirmed": notified()},
+            ("closed", NOW),
+        ),
+        "after a day that channel is given up": (
+            closed_as("recovered", NOW - DAY - 1),
+            {"unconfirmed": notified()},
+            None,
+        ),
+        "with recoveries turned off and nothing to resolve, nothing is sent": (
+            closed_as("recovered", notify_recovery=False),
+            TOLD,
+            None,
+        ),
+        "with recoveries turned off an open alert is resolved by an update": (
             closed_as("recovered", notify_recovery=False),
             TOLD | {"needs_resolve": True},
             ("changed", NOW),
         ),
-        (closed_as("paused"), TOLD, None),
-        (closed_as("paused"), {"unconfirmed": notified()}, None),
-        (closed_as("paused"), TOLD | {"needs_resolve": True, "reopened_at": NOW}, ("closed", NOW)),
-        (closed_as("paused", closed_note="web1 stopped"), TOLD, ("closed", NOW)),
-        (closed_as("by_hand"), TOLD, ("closed", NOW)),
-        (closed_as("recovered"), TOLD | {"reopened_at": NOW}, ("closed", minute(10))),
-        (closed_as("recovered"), TOLD | {"reopened_at": minute(-25)}, ("closed", minute(5))),
-        (
+        "a pause is no news where nothing must be resolved": (closed_as("paused"), TOLD, None),
+        "a pause ends the attempts to send a combined alert": (
+            closed_as("paused"),
+            {"unconfirmed": notified(is_combined=True)},
+            None,
+        ),
+        "a pause resolves an open alert at once, even after a relapse": (
+            closed_as("paused"),
+            TOLD | {"needs_resolve": True, "reopened_at": NOW},
+            ("closed", NOW),
+        ),
+        "it is news that one of two hosts on a monitor has stopped": (
+            closed_as("paused", closed_note="web1 stopped"),
+            TOLD,
+            ("closed", NOW),
+        ),
+        "a manual close is announced": (closed_as("by_hand"), TOLD, ("closed", NOW)),
+        "after a relapse the recovery waits for ten healthy minutes": (
+            closed_as("recovered"),
+            TOLD | {"reopened_at": NOW},
+            ("closed", minute(10)),
+        ),
+        "it waits at most thirty minutes from the relapse": (
+            closed_as("recovered"),
+            TOLD | {"reopened_at": minute(-25)},
+            ("closed", minute(5)),
+        ),
+        "the recovery of an acknowledged incident does not wait": (
             closed_as("recovered"),
             {"reopened_at": NOW, "received": notified(acknowledged_at=NOW)},
             ("closed", NOW),
         ),
-        (
+        "it does not wait if the channel may never have heard of the relapse": (
             closed_as("recovered"),
             {"reopened_at": NOW, "received": notified(open=False), "unconfirmed": notified()},
             ("closed", NOW),
         ),
-        (closed_as("by_hand", NOW - DAY), {}, ("opened", NOW)),
-        (closed_as("by_hand", NOW - DAY - 1), {}, None),
-        (closed_as("by_hand"), {"channel": "chat"}, None),
-        (closed_as("by_hand", is_unannounced=True), {}, None),
-        (closed_as("paused"), {}, None),
-        (closed_as("paused", **GROWN), TOLD, ("grew", NOW)),
-    ],
+        "an alert that a manual close has overtaken is still sent for a day": (
+            closed_as("by_hand", NOW - DAY),
+            {},
+            ("opened", NOW),
+        ),
+        "after a day that alert is dropped": (closed_as("by_hand", NOW - DAY - 1), {}, None),
+        "a manual close owes nothing to a channel outside the incident": (
+            closed_as("by_hand"),
+            {"channel": "chat"},
+            None,
+        ),
+        "a manual close owes nothing if no subject was to be announced": (
+            closed_as("by_hand", is_unannounced=True),
+            {},
+            None,
+        ),
+        "a pause drops an alert that was never sent": (closed_as("paused"), {}, None),
+        "a subject that no message has named is announced before a quiet close": (
+            closed_as("paused", **GROWN),
+            TOLD,
+            ("grew", NOW),
+        ),
+    },
 )
 def test_a_closed_incident_tells_the_channels_that_know_or_are_owed_it(state, entry, expected):
     assert next_message(state, entry) == expected
@@ -437,15 +601,35 @@ HEALED_CHILD = replace(CHILD, recovered_at=NOW)
 @table(
     ("state", "entry", "listed", "expected"),
     {
-        "a healed miss behind a known parent": ({}, {}, [PARENT, HEALED_CHILD], True),
-        "the opener is known too": ({}, {}, [replace(PARENT, joined=(0, 0)), HEALED_CHILD], True),
+        "a healed miss behind an announced parent needs no page": (
+            {},
+            {},
+            [PARENT, HEALED_CHILD],
+            True,
+        ),
+        "a parent that opened the incident counts as announced": (
+            {},
+            {},
+            [replace(PARENT, joined=(0, 0)), HEALED_CHILD],
+            True,
+        ),
         "a reminder still pages": ({}, {"pending": "reminder"}, [PARENT, HEALED_CHILD], False),
         "a first alert still pages": ({}, {"received": None}, [PARENT, HEALED_CHILD], False),
         "an unlisted subject may be news": ({"subjects": 3}, {}, [PARENT, HEALED_CHILD], False),
         "an uncaused miss is news": ({}, {}, [PARENT, replace(HEALED_CHILD, caused_by=())], False),
         "a child that is still down pages": ({}, {}, [PARENT, CHILD], False),
-        "the cause is acknowledged": ({"acknowledged_at": NOW}, {}, [PARENT, CHILD], True),
-        "the cause is silenced": ({"newest_owed": (NOW, 2)}, {}, [PARENT, CHILD], True),
+        "a miss behind an acknowledged parent needs no page": (
+            {"acknowledged_at": NOW},
+            {},
+            [PARENT, CHILD],
+            True,
+        ),
+        "a miss behind a parent that a person has silenced needs no page": (
+            {"newest_owed": (NOW, 2)},
+            {},
+            [PARENT, CHILD],
+            True,
+        ),
         "a recovered parent explains nothing": (
             {"acknowledged_at": NOW},
             {},
@@ -464,7 +648,12 @@ HEALED_CHILD = replace(CHILD, recovered_at=NOW)
             [],
             True,
         ),
-        "an empty list alone proves nothing": ({"newest_announced": (0, 0)}, {}, [], False),
+        "unless a person has acted, a message that lists nobody still pages": (
+            {"newest_announced": (0, 0)},
+            {},
+            [],
+            False,
+        ),
     },
 )
 def test_runs_lost_to_a_known_cause_page_nobody_if_they_healed_or_a_person_acted(

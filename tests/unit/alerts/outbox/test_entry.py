@@ -111,7 +111,13 @@ def test_a_message_lists_recoveries_only_if_they_are_all_its_news(receipt, field
             "c",
             {"combined_id": "b"},
         ),
-        "the combined id is kept": ({}, {"combined_id": "b"}, "opened", None, {"combined_id": "b"}),
+        "a single message keeps the id of the combined alert before it": (
+            {},
+            {"combined_id": "b"},
+            "opened",
+            None,
+            {"combined_id": "b"},
+        ),
         "a retry keeps its number": (
             {},
             {"unconfirmed": notified(sequence=7)},
@@ -172,10 +178,10 @@ def test_an_attempt_records_only_what_its_message_will_prove(
     )
 
 
-@pytest.mark.parametrize(
+@table(
     ("receipt", "expected"),
-    [
-        (
+    {
+        "a first alert is timed, and counts as neither growth nor recovery": (
             notified(),
             {
                 "growths": 2,
@@ -189,15 +195,27 @@ def test_an_attempt_records_only_what_its_message_will_prove(
                 "combined_id": "c",
             },
         ),
-        (notified("grew"), {"growths": 3, "alerted_at": NOW, "updated_at": NOW}),
-        (notified("reopened"), {"reopened_at": NOW}),
-        (RECOVERY, {"recoveries": 3, "recovery_at": NOW, "alerted_at": 0}),
-        (notified(is_combined=True), {"has_message": False}),
-        (
+        "an alert about growth lengthens the next gap, and is an update too": (
+            notified("grew"),
+            {"growths": 3, "alerted_at": NOW, "updated_at": NOW},
+        ),
+        "a relapse is timed, which limits the wait of its recovery": (
+            notified("reopened"),
+            {"reopened_at": NOW},
+        ),
+        "a partial recovery has its own count and time, so it delays no alert": (
+            RECOVERY,
+            {"recoveries": 3, "recovery_at": NOW, "alerted_at": 0},
+        ),
+        "a combined message leaves none to update": (
+            notified(is_combined=True),
+            {"has_message": False},
+        ),
+        "the closing message resets the gaps and leaves nothing to resolve": (
             notified("closed", open=False),
             {"growths": 0, "recoveries": 0, "needs_resolve": False, "combined_id": None},
         ),
-    ],
+    },
 )
 def test_a_delivery_counts_its_kind_of_message_until_the_incident_closes(receipt, expected):
     assert_fields(

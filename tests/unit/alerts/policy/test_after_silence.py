@@ -87,16 +87,28 @@ def test_an_unannounced_miss_gets_its_extra_time_once(
     assert_fields(after, {"subject.quiet_until": quiet_until, "silenced_until": silenced_until})
 
 
-@pytest.mark.parametrize(
+@table(
     ("run", "now", "until"),
-    [
-        (open_run(), minute(1), minute(10)),
-        (open_run(minute(-1)), minute(1), minute(9)),
-        (open_run(NOW + 1), minute(1), None),
-        (open_run(expired=True), minute(1), None),
-        (open_run(), minute(10), None),
-        (open_run(), minute(11), None),
-    ],
+    {
+        "a run that starts at the end of the extra time is in time": (
+            open_run(),
+            minute(1),
+            minute(10),
+        ),
+        "an earlier run is awaited until its own time limit": (
+            open_run(minute(-1)),
+            minute(1),
+            minute(9),
+        ),
+        "a run that starts after the extra time is not awaited": (
+            open_run(NOW + 1),
+            minute(1),
+            None,
+        ),
+        "an expired run is not awaited": (open_run(expired=True), minute(1), None),
+        "at its deadline the alert is sent": (open_run(), minute(10), None),
+        "after its deadline the alert is sent too": (open_run(), minute(11), None),
+    },
 )
 def test_a_run_that_started_in_time_is_awaited_until_its_deadline(run, now, until):
     assert (

@@ -4,6 +4,7 @@ from fnmatch import fnmatchcase
 
 import pytest
 
+from tests.support.tables import table
 from tocsin.domain.alerts.policy.name_patterns import list_literals, matches_any, required_literal
 
 NAMES = [
@@ -77,15 +78,15 @@ def test_a_pattern_matches_the_same_names_as_fnmatch(pattern):
     assert all(required_literal(pattern) in list_literals(name) for name in matching)
 
 
-@pytest.mark.parametrize(
+@table(
     ("pattern", "literal"),
-    [
-        ("*", ""),
-        ("db-*-eu*", "-eu"),
-        ("db?x", "x"),
-        ("db[12]-eu", "db"),
-        ("nightly-import", "y-import"),
-    ],
+    {
+        "a lone star requires no text": ("*", ""),
+        "of several texts the last is taken": ("db-*-eu*", "-eu"),
+        "a question mark separates texts like a star": ("db?x", "x"),
+        "text after a class is not used": ("db[12]-eu", "db"),
+        "a long text is cut to its last eight characters": ("nightly-import", "y-import"),
+    },
 )
 def test_the_required_literal_is_the_last_plain_text_before_any_class(pattern, literal):
     assert required_literal(pattern) == literal

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.alerts.states import POLICY, failing
+from tests.support.tables import table
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.policy.channel_selection import find_unselected_channels
 from tocsin.domain.alerts.policy.rules import Rule
@@ -18,18 +19,27 @@ SUBJECTS = [
 ]
 
 
-@pytest.mark.parametrize(
+@table(
     ("fields", "positions"),
-    [
-        ({}, [0, 1, 2, 3]),
-        ({"tags": ("prod", "test")}, [0]),
-        ({"names": ("load",)}, [0, 2]),
-        ({"names": ("db-*",)}, [1]),
-        ({"names": ("db-e?", "none")}, [1]),
-        ({"names": ("load",), "tags": ("test",)}, []),
-        ({"kinds": (SubjectKind.MONITOR,)}, [1]),
-        ({"kinds": (SubjectKind.JOB,)}, [0, 2, 3]),
-    ],
+    {
+        "an empty filter selects everything": ({}, [0, 1, 2, 3]),
+        "one of its tags is enough": ({"tags": ("prod", "test")}, [0]),
+        "a job's name selects its component, but no job that is named like that": (
+            {"names": ("load",)},
+            [0, 2],
+        ),
+        "a star matches any characters": ({"names": ("db-*",)}, [1]),
+        "one of its patterns is enough": ({"names": ("db-e?", "none")}, [1]),
+        "the name and the tags must both match": ({"names": ("load",), "tags": ("test",)}, []),
+        "the kind monitor selects no job and no job's component": (
+            {"kinds": (SubjectKind.MONITOR,)},
+            [1],
+        ),
+        "the kind job selects the components of jobs too": (
+            {"kinds": (SubjectKind.JOB,)},
+            [0, 2, 3],
+        ),
+    },
 )
 def test_a_filter_selects_by_all_its_fields_and_includes_a_jobs_components(fields, positions):
     selector = SubjectSelector(**fields)

@@ -42,7 +42,12 @@ def test_a_window_past_midnight_or_without_valid_days_is_refused(text, days, mes
         "the opening is included": ("01:30-06:45", DAYS, minute(90), (minute(90), minute(405))),
         "it is open to the end": ("01:30-06:45", DAYS, minute(405) - 1, (minute(90), minute(405))),
         "the closing is excluded": ("01:30-06:45", DAYS, minute(405), None),
-        "its first day counts": ("22:00-02:00", ["Wednesday"], NOW, (minute(-120), minute(120))),
+        "a window across midnight belongs to the day on which it opens": (
+            "22:00-02:00",
+            ["Wednesday"],
+            NOW,
+            (minute(-120), minute(120)),
+        ),
         "a night that begins later is not open yet": ("22:00-02:00", ["thu"], NOW, None),
         "a whole day opens at midnight": ("00:00-24:00", DAYS, NOW, (NOW, NOW + DAY)),
         "a whole day lasts to midnight": ("00:00-24:00", ["thu"], NOW + DAY - 1, (NOW, NOW + DAY)),
