@@ -61,13 +61,13 @@ async def test_only_one_request_sees_the_signing_key(api, overtake):
 @table(
     ("write", "path", "first", "second"),
     {
-        "a secret keeps both writes": (
+        "the later write becomes the secret's second version": (
             "put_secret",
             "secrets/a",
             {"value": "first"},
             {"value": "second"},
         ),
-        "a document keeps both writes": (
+        "the later write becomes the document's second version": (
             "put_document",
             "pools/a",
             {"concurrency": 1},

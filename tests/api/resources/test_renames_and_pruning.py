@@ -62,7 +62,12 @@ async def test_a_rename_is_suggested_for_a_new_job_with_the_target_of_a_pruned_o
             {},
             False,
         ),
-        "the target is different": ({"cron": "0 6 20 * *"}, {"target": {"log": "x2"}}, {}, False),
+        "another target is other work": (
+            {"cron": "0 6 20 * *"},
+            {"target": {"log": "x2"}},
+            {},
+            False,
+        ),
         "without a schedule nothing runs twice": (None, {}, {}, False),
     },
 )

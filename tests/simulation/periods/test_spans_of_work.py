@@ -38,16 +38,26 @@ MONTHLY = "0 6 13 * *"
             "01-17T10:00",
             "01-13T06:00:00+00:00, which is done",
         ),
-        "the job is newer than this month's time": ("0 6 5 * *", [], "01-12T10:00", None),
+        "a time before the job's creation has done no work": ("0 6 5 * *", [], "01-12T10:00", None),
         "a month without a run has nothing to repeat": ("0 6 13 7 *", [], "01-12T10:00", None),
-        "twice a month guards only days": ("0 6 13,28 * *", ["01-13T06:00"], "01-14T10:00", None),
+        "with two runs a month, a trigger on another day is other work": (
+            "0 6 13,28 * *",
+            ["01-13T06:00"],
+            "01-14T10:00",
+            None,
+        ),
         "one of two runs is repeated on its own day": (
             "0 6 13,28 * *",
             ["01-13T06:00"],
             "01-13T10:00",
             "01-13T06:00:00+00:00, which is done",
         ),
-        "twice a week guards only days": ("0 6 * * WED,FRI", ["01-13T06:00"], "01-14T10:00", None),
+        "with two runs a week, a trigger on another day is other work": (
+            "0 6 * * WED,FRI",
+            ["01-13T06:00"],
+            "01-14T10:00",
+            None,
+        ),
     },
 )
 @story

@@ -30,8 +30,18 @@ def billed(site):
             "runs again",
             ["01-12T07:00", "01-13T07:00"],
         ),
-        "the western time has passed too": ("15:00", "America/New_York", None, ["01-13T07:00"]),
-        "the eastern time is still to come": ("03:00", "Asia/Tokyo", None, ["01-12T17:00"]),
+        "going west repeats nothing once that time has passed too": (
+            "15:00",
+            "America/New_York",
+            None,
+            ["01-13T07:00"],
+        ),
+        "going east loses nothing while that time is still to come": (
+            "03:00",
+            "Asia/Tokyo",
+            None,
+            ["01-12T17:00"],
+        ),
         "going east loses tomorrow": ("20:00", "Asia/Tokyo", "loses a run", []),
     },
 )

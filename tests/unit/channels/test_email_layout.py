@@ -93,10 +93,20 @@ def test_the_email_counts_the_jobs_that_it_does_not_list(read):
             "`tocsin incidents retry 12 --namespace shop`",
         ),
         "a call that may have worked needs a check": ({}, {"needs_check": True}, {}, UNDONE),
-        "a recovered job counts too": ({}, {"needs_check": True, "recovered_at": NOW}, {}, UNDONE),
+        "a job that has recovered may still need its check": (
+            {},
+            {"needs_check": True, "recovered_at": NOW},
+            {},
+            UNDONE,
+        ),
         "an overrun has lost no run": ({"trouble": AlertType.OVERRUN}, {}, {}, None),
         "a monitor's runs cannot be retried": ({"kind": SubjectKind.MONITOR}, {}, {}, None),
-        "a closed one needs none": ({}, {}, {"closed_at": NOW, "closing": Closing.BY_HAND}, None),
+        "a closed incident suggests no command": (
+            {},
+            {},
+            {"closed_at": NOW, "closing": Closing.BY_HAND},
+            None,
+        ),
         "a combined message has no number to retry": (
             {},
             {},

@@ -202,7 +202,12 @@ async def test_a_joining_subject_is_posted_in_the_thread_with_its_mentions(
     {
         "a critical alert has the mention": ("@channel", Severity.CRITICAL, None, {"!channel"}),
         "a warning mentions nobody": ("@channel", Severity.WARNING, None, set()),
-        "a monitor's own replaces it": ("@channel", Severity.CRITICAL, "U0000042", {"@U0000042"}),
+        "a monitor's own mention replaces the channel's": (
+            "@channel",
+            Severity.CRITICAL,
+            "U0000042",
+            {"@U0000042"},
+        ),
         "a monitor cannot mention all": ("@channel", Severity.CRITICAL, "<!here>", {"!channel"}),
         "Slack's own syntax is accepted": ("<!here>", Severity.CRITICAL, None, {"!here"}),
         "a group is named by its id": ("S0000007", Severity.CRITICAL, None, {"!subteam^S0000007"}),

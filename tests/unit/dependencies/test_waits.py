@@ -66,16 +66,36 @@ EACH_MINUTE, EACH_FIFTH = cron("* * * * *"), cron("*/5 * * * *")
 @table(
     ("parent", "ending", "child", "outcome"),
     {
-        "the parent was still running": (EACH_MINUTE, "overlap", {}, "FOLLOW_SKIP"),
-        "Tocsin was down": (EACH_MINUTE, "misfired", {}, "FOLLOW_SKIP"),
+        "the child follows a skip for overlap": (EACH_MINUTE, "overlap", {}, "FOLLOW_SKIP"),
+        "the child follows a misfire": (EACH_MINUTE, "misfired", {}, "FOLLOW_SKIP"),
         "the skip travels down the chain": (EACH_MINUTE, "parent_skipped", {}, "FOLLOW_SKIP"),
         "a failure blocks": (EACH_MINUTE, "failed", {}, "WAIT"),
         "a person's skip blocks": (EACH_MINUTE, "skipped", {}, "WAIT"),
         "a full queue blocks": (EACH_MINUTE, "queue_full", {}, "WAIT"),
-        "the parent is slower": (EACH_FIFTH, "overlap", {}, "FOLLOW_SKIP"),
-        "the parent's next run is an hour away": (facts.HOURLY, "overlap", {}, "WAIT"),
-        "so is the child's": (EACH_MINUTE, "overlap", {"own": facts.HOURLY}, "WAIT"),
-        "no run is to come": (EACH_MINUTE, "overlap", {"own": at(facts.T)}, "WAIT"),
+        "a slower parent's skip is followed if it runs again within the hour": (
+            EACH_FIFTH,
+            "overlap",
+            {},
+            "FOLLOW_SKIP",
+        ),
+        "an hourly parent's skip blocks, as its next run is too far away": (
+            facts.HOURLY,
+            "overlap",
+            {},
+            "WAIT",
+        ),
+        "an hourly child waits, as its next run is too far away": (
+            EACH_MINUTE,
+            "overlap",
+            {"own": facts.HOURLY},
+            "WAIT",
+        ),
+        "a one-off child waits, as no run would make up for it": (
+            EACH_MINUTE,
+            "overlap",
+            {"own": at(facts.T)},
+            "WAIT",
+        ),
         "a retry is for that very time": (EACH_MINUTE, "overlap", {"run": facts.retried}, "WAIT"),
     },
 )
@@ -90,9 +110,14 @@ def test_a_frequent_child_follows_a_skip_and_waits_otherwise(parent, ending, chi
 @table(
     ("parent", "own", "fields", "minutes"),
     {
-        "the next run and its default wait": (EACH_MINUTE, EACH_MINUTE, {}, 2),
-        "a stated wait": (EACH_MINUTE, EACH_MINUTE, {"wait": HOUR}, 61),
-        "the first run after a slower parent's next": (EACH_FIFTH, EACH_MINUTE, {}, 6),
+        "by default the next run waits until the one after it": (EACH_MINUTE, EACH_MINUTE, {}, 2),
+        "a stated wait counts from the next run": (EACH_MINUTE, EACH_MINUTE, {"wait": HOUR}, 61),
+        "the wait counts from the run that needs a slower parent's next": (
+            EACH_FIFTH,
+            EACH_MINUTE,
+            {},
+            6,
+        ),
     },
 )
 def test_after_a_skip_a_later_run_may_take_its_whole_wait(parent, own, fields, minutes):

@@ -14,7 +14,13 @@ from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
     {
         "a delay at the limit is allowed": (Rule(late=MINUTE), MINUTE, 2 * SECOND, (), 0),
         "a longer delay alerts": (Rule(late=MINUTE), MINUTE + 1, 2 * SECOND, (), 1),
-        "a short call is checked when it ends": (Rule(late=MINUTE), MINUTE + 1, SECOND, (), 0),
+        "a short call is left to the check at its end": (
+            Rule(late=MINUTE),
+            MINUTE + 1,
+            SECOND,
+            (),
+            0,
+        ),
         "a retry is no late start": (
             Rule(late=MINUTE),
             MINUTE + 1,

@@ -59,8 +59,13 @@ def test_only_a_claimed_run_counts_as_an_aborted_call():
 @table(
     ("state", "repair", "accepted", "counts"),
     {
-        "an accepted success counts": ("succeeded", False, True, True),
-        "even a repair's success must be accepted": ("succeeded", True, False, False),
+        "a success counts if its period bears on the job's health": (
+            "succeeded",
+            False,
+            True,
+            True,
+        ),
+        "even a repair's success counts only for such a period": ("succeeded", True, False, False),
         "a plain backfill's failure does not count": ("failed", False, True, False),
         "a failed repair counts": ("failed", True, False, True),
     },

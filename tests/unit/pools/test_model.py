@@ -54,8 +54,13 @@ def test_a_full_pool_names_three_jobs(holders, named):
             NOW + 1,
         ),
         "a pause is named first": ({"throttled_until": NOW + 1, "paused": True}, 0, "paused", None),
-        "no concurrency is a pause": ({"pool": Pool(concurrency=0)}, 0, "paused", None),
-        "the burst caps savings": ({"bucket": TokenBucket(level=0, at=NOW - DAY)}, 3, "node", None),
+        "a concurrency of 0 is a pause": ({"pool": Pool(concurrency=0)}, 0, "paused", None),
+        "an idle day saves up no more than the burst": (
+            {"bucket": TokenBucket(level=0, at=NOW - DAY)},
+            3,
+            "node",
+            None,
+        ),
         "a used-up rate waits for its next token": (
             {"bucket": TokenBucket(level=0, at=NOW - 400)},
             0,

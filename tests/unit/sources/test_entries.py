@@ -102,7 +102,12 @@ def test_a_users_pause_outlasts_that_of_the_source_until_its_own_end(until, heal
     {
         "a user has paused it": (ENTRY, None, Health.PAUSED, True),
         "the source's own pause settles nothing": (DISABLED, None, Health.PAUSED, False),
-        "a user's pause is kept": (replace(DISABLED, user_pause=NOW), None, Health.PAUSED, True),
+        "a user's pause counts even if the source has disabled it too": (
+            replace(DISABLED, user_pause=NOW),
+            None,
+            Health.PAUSED,
+            True,
+        ),
         "the source's old schedule settles nothing": (ENTRY, every(HOUR), Health.UP, False),
         "a user has given it a schedule": (replace(ENTRY, fields=()), every(HOUR), Health.UP, True),
         "no schedule leaves it unsettled": (replace(ENTRY, fields=()), None, Health.UP, False),

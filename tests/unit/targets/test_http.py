@@ -25,15 +25,29 @@ DEFAULT = RetryPolicy().on
 @table(
     ("target", "error", "status", "code", "on", "retried"),
     {
-        "the function may still run": (LAMBDA, "timeout", None, STILL_RUNNING, DEFAULT, False),
+        "a function that may still run is not called again by default": (
+            LAMBDA,
+            "timeout",
+            None,
+            STILL_RUNNING,
+            DEFAULT,
+            False,
+        ),
         "an explicit policy wins": (LAMBDA, "timeout", None, STILL_RUNNING, ("timeout",), True),
         "a function's exception counts as a 500": (LAMBDA, "exception", 200, None, DEFAULT, True),
         "no capacity counts as a 503": (ECS, "exception", 200, "RESOURCE:MEMORY", DEFAULT, True),
-        "the policy excludes 503": (ECS, "exception", 200, "RESOURCE:MEMORY", ("timeout",), False),
+        "no capacity is final if the policy excludes 503": (
+            ECS,
+            "exception",
+            200,
+            "RESOURCE:MEMORY",
+            ("timeout",),
+            False,
+        ),
         "a lasting failure is not retried": (ECS, "exception", 200, None, DEFAULT, False),
         "a connection error is retried as usual": (ECS, "connection", None, None, DEFAULT, True),
         "throttling is temporary": (ECS, "http_status", 400, "ThrottlingException", DEFAULT, True),
-        "the policy excludes throttling": (
+        "throttling is final if the policy excludes its status": (
             ECS,
             "http_status",
             400,
@@ -41,7 +55,14 @@ DEFAULT = RetryPolicy().on
             ("timeout",),
             False,
         ),
-        "only a 200 counts as a 500": (HttpTarget(url=URL), "exception", 202, None, DEFAULT, False),
+        "an exception counts as a 500 only if it came with status 200": (
+            HttpTarget(url=URL),
+            "exception",
+            202,
+            None,
+            DEFAULT,
+            False,
+        ),
     },
 )
 def test_an_operations_own_rules_follow_the_jobs_retry_policy(

@@ -190,7 +190,12 @@ def test_the_cure_fits_the_line(line, advice, cured):
 @table(
     ("command", "shell", "status", "expected"),
     {
-        "mountpoint has its own status": ("mountpoint -q /mnt && work", "/bin/dash", 32, "guarded"),
+        "mountpoint says no with status 32": (
+            "mountpoint -q /mnt && work",
+            "/bin/dash",
+            32,
+            "guarded",
+        ),
         "a guard may use exit": ("mountpoint -q /mnt || exit; work", "/bin/dash", 32, "guarded"),
         "an inactive unit is nothing to do": (
             "systemctl is-active --quiet web && work",
@@ -204,10 +209,20 @@ def test_the_cure_fits_the_line(line, advice, cured):
             4,
             "guarded",
         ),
-        "dash has its own status": ("command -v x >/dev/null && x", "/bin/dash", 127, "guarded"),
-        "in bash it is a failure": ("command -v x >/dev/null && x", "/bin/bash", 127, "failed"),
+        "in dash, command -v says no with status 127": (
+            "command -v x >/dev/null && x",
+            "/bin/dash",
+            127,
+            "guarded",
+        ),
+        "in bash it says no with status 1, so 127 is a failure": (
+            "command -v x >/dev/null && x",
+            "/bin/bash",
+            127,
+            "failed",
+        ),
         "another guard's status fails": ("mountpoint -q /mnt && work", "/bin/dash", 3, "failed"),
-        "a negation gives only 1": (
+        "a negated guard gives only status 1, so 32 comes from the work": (
             "! mountpoint -q /mnt && mount /mnt",
             "/bin/dash",
             32,

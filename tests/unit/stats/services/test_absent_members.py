@@ -28,8 +28,20 @@ def overview(roles, *, voters=None, away=0):
         "a silent member is reported soon": ("silent", 2, 3, False, ["n2"]),
         "a stopped member has time to restart": ("stopped", 14, 3, False, []),
         "after fifteen minutes it is reported": ("stopped", 15, 3, False, ["n2"]),
-        "a new leader does not end it": ("stopped", 2, 3, True, ["n2"]),
-        "with external etcd it has no vote": ("stopped", 60, 0, False, []),
+        "an open problem stays, although a new leader counts the absence anew": (
+            "stopped",
+            2,
+            3,
+            True,
+            ["n2"],
+        ),
+        "with external etcd a stopped member costs no vote, so it is no problem": (
+            "stopped",
+            60,
+            0,
+            False,
+            [],
+        ),
         "a member that is back ends it": ("follower", 60, 3, True, []),
     },
 )
