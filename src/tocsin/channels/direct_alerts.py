@@ -1,6 +1,6 @@
 """Alerts that bypass the queue in the database, for the times when that queue does not work.
 
-Channel settings and delivery state are kept in memory.
+Channel settings and delivery state are kept in memory, so the queue's rate limits do not apply.
 """
 
 import asyncio

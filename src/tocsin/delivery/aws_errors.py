@@ -42,7 +42,10 @@ def describe_function_error(body: str) -> str:
 def apply_operation_rules(
     result: CallResult, spec: JobSpec, body: str, mask: Mask | None
 ) -> CallResult:
-    """Correct a call's result by the rules of its AWS operation, unless the job has its own."""
+    """Correct a call's result by the rules of its AWS operation, unless the job has its own.
+
+    A job that sets ``retry.initial`` or ``retry.max`` keeps those delays after a temporary error.
+    """
     target, attempt = spec.target, result.attempt
     if not isinstance(target, HttpTarget) or (operation := target.aws_operation) is None:
         return result

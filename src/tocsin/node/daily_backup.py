@@ -60,7 +60,10 @@ class DailyBackup:
         self._error_type: type | None = None
 
     def maintenance_task(self) -> MaintenanceTask:
-        """Return the periodic task. In a replicated cluster, each node backs up its own copy."""
+        """Return the periodic task, which does not run while a restored database is held.
+
+        In a replicated cluster, each node backs up its own copy.
+        """
         return MaintenanceTask(
             name="backup",
             interval=lambda: (RETRY_INTERVAL if self._problems else CHECK_INTERVAL) / SECOND,

@@ -174,6 +174,7 @@ _READERS: dict[str, Callable[[Any], Rows]] = {
 
 
 def _find_reader(store: Any) -> Callable[[Any], Rows] | None:
+    """Return what reads a known store. A subclass is read as its base, even if it hides jobs."""
     if _has_pool(store, "SingletonThreadPool"):  # Each thread has its own SQLite in memory.
         return None
     bases = (f"{base.__module__}.{base.__name__}" for base in type(store).__mro__)

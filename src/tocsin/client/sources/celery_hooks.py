@@ -56,6 +56,7 @@ class CeleryHooks:
         scheduler = sender.scheduler
         tick, apply_async = scheduler.tick, scheduler.apply_async
         conf = self._app.conf
+        # Deployments differ in their broker or queue, whichever key their workers use.
         broker = f"{conf.broker_write_url} {conf.task_default_queue}"
         self._environment = self._source.identify_environment(broker)
         reader = BeatReader(scheduler)

@@ -142,6 +142,7 @@ class TokenCache:
             self._outdated = False
         self._down_until = -inf
         self._token = token
+        # Calls keep working in the last quarter of the lifetime, even if the provider is down.
         self._renew_at = began + token.lifetime * 0.75
         # The margin covers clock skew and the time until the target checks the token.
         self._expires_at = began + token.lifetime - min(60, token.lifetime * 0.1)

@@ -20,7 +20,8 @@ async def open_tunnel(
 ) -> None:
     """Open a tunnel to the target over a proxy connection, without a deadline.
 
-    On `CallFailed` or cancellation the connection is closed.
+    On `CallFailed` or cancellation the connection is closed. The request has not reached the
+    target then, so even a job that must never repeat a call may retry.
     """
     if connection.lost:
         raise _tunnel_error(proxy, url, "it sent data before the request, or closed the connection")

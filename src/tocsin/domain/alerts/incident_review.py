@@ -28,7 +28,8 @@ REVIEW_INTERVAL: Millis = HOUR
 def review_incident(facts: IncidentFacts, alerts: Sequence[Alert]) -> IncidentState:
     """Refresh an open incident from all its subjects, and the alerts of those that are down.
 
-    Also applies any due reminder, escalation or expiry.
+    Also applies any due reminder, escalation or expiry. An incident does not expire while it is
+    silenced or reaches no channel, since nobody has heard of it, or while a rule has paused a job.
     """
     state, now = facts.state, facts.now
     if alerts:

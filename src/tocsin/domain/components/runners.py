@@ -54,6 +54,7 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             "If it is off on purpose, run "
             f"`tocsin runners drain {name}`, or `tocsin runners remove {name}` if it is retired.",
         )
+    # A runner that was only added may be installed much later, but an enrolled host is expected.
     if runner.status(now) is RunnerStatus.NEW and runner.instances.expected:
         yield RUNNER_OFFLINE.problem(
             name,

@@ -229,6 +229,10 @@ def _restate(before: OpenProblem, problem: Problem, now: Millis) -> OpenProblem:
 
 
 def _needs_signal(before: OpenProblem, after: OpenProblem, left_at: Millis, now: Millis) -> bool:
+    """Whether a problem is news to its incident, or opens another after it was closed by hand.
+
+    The latter takes a day, unless it becomes critical, alerts another namespace or happens again.
+    """
     if left_at == FOREVER:
         return after != before
     worse = after.problem.critical and not before.problem.critical

@@ -68,6 +68,7 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     namespace: str
     job_id: str
     deferral: Deferral
+    """Its timeouts, which a later edit of the job does not change."""
     phase: Phase
     node: str
     """The name of the node that passed the attempt to its worker."""

@@ -103,7 +103,8 @@ def _make_offers(failure: Failure, handler: JobSpec) -> tuple[Offer, ...]:
 def may_roll_back(failure: Failure, handler: Job) -> bool:
     """Whether a handler also runs where a rolling run has succeeded, so that it must begin again.
 
-    Otherwise the repair of a deploy would succeed, and leave those hosts on the old version.
+    Otherwise the repair of a deploy would succeed, and leave those hosts on the old version. A job
+    that must never repeat a call continues at the failed host in any case.
     """
     spec = failure.job.spec if failure.job else None
     if spec is None or spec.delivery is DeliveryMode.AT_MOST_ONCE:

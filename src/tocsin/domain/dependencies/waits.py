@@ -197,7 +197,8 @@ def _is_behind_repair(reader: PeriodReader, job: Job, key: PeriodKey, wait: Pare
 def _has_extra_run(reader: PeriodReader, job: Job, key: PeriodKey) -> bool:
     """Whether a run by hand is under way that may do a period's work, which must not be repeated.
 
-    Unless that run clearly fails, its end cancels the waiting run and asks for a check.
+    Unless that run clearly fails, its end cancels the waiting run and asks for a check. The
+    waiting run of an untracked job stays unless it is blocked, as no list would show its removal.
     """
     if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE or not key.is_regular:
         return False

@@ -297,7 +297,10 @@ def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> J
 
 
 def plan_skip(view: JobView, *, now: Millis) -> JobChange | None:
-    """Mark a job's next fire time to be skipped; raises ``Conflict`` if it has none."""
+    """Mark a job's next fire time to be skipped; raises ``Conflict`` if it has none.
+
+    A run that a node has claimed ahead, in its last second, is no longer the next one.
+    """
     if view.next_fire_at is None:
         raise Conflict(
             f"job {view.job.name!r} is {view.status.value} and has no next run to skip; "

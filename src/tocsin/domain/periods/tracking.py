@@ -180,6 +180,10 @@ def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) ->
 
 
 def _select_tracked(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
+    """Return the undone periods that matter. An extra run has no work of its own, so it never does.
+
+    Even without tracking, a call matters that may have worked and must never be repeated.
+    """
     undone = [
         period
         for period in periods

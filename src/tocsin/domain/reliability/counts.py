@@ -126,7 +126,7 @@ def group_results(
             state = _SKIPPED
         else:
             continue
-        if execution.trigger is not _SCHEDULE:
+        if execution.trigger is not _SCHEDULE:  # A trigger, a manual retry or a backfill.
             punctuality = _UNSCHEDULED
         elif state is _SKIPPED or (first := execution.first_started_attempt) is None:
             punctuality = _LATE

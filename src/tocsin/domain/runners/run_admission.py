@@ -125,7 +125,10 @@ def _skip_reason(
 
 
 def _is_superseded(run: DeferredRun, now: Millis) -> bool:
-    """Whether a run has waited beyond its misfire grace, and a newer one is due in its place."""
+    """Whether a run has waited beyond its misfire grace, and a newer one is due in its place.
+
+    Only a scheduled run can be. A queue, a pool and the misfire policy ``all`` keep every run.
+    """
     job, execution = run.job, run.execution
     if job is None or execution.trigger is not TriggerKind.SCHEDULE:
         return False

@@ -79,7 +79,10 @@ def name_script_file(script: Script) -> ScriptFile:
 
 
 def _list_parents(state_directory: Path) -> list[Path]:
-    """Return where a run's folder may be, in the order of preference."""
+    """Return where a run's folder may be, in the order of preference.
+
+    A runner that is not root uses its home if other users can write above its state directory.
+    """
     if os.geteuid() == 0:  # The job's user could not enter the state directory.
         own = ["/var/lib/tocsin-scripts", "/run/tocsin-scripts"]
     else:

@@ -23,7 +23,10 @@ _TRIES = 30
 
 
 def start_unit(scope: str, name: str, *conditions: str) -> int:
-    """Run a service of ``--system`` or ``--user``, and return the command's exit status."""
+    """Run a service of ``--system`` or ``--user``, and return the command's exit status.
+
+    As in systemd, an unmet ``Condition…`` is no failure, but an unmet ``Assert…`` is.
+    """
     try:
         if scope == "--user":
             _require_user_manager()

@@ -9,7 +9,7 @@ It goes into a file that only the job's user and root can read.
 
 The script runs in ``/bin/sh``. Debian's drops variables whose names are invalid in a shell, such as
 ``my.option``, so the job lacks them even if its own shell is bash. The script passes signals on to
-the job, but cannot do that for KILL.
+the job, but cannot do that for KILL. A job that a signal ends has the status 128 plus its number.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 An execution can outlive the node that started it, so no span is kept open in memory. The spans
 bypass the SDK's tracer, which cannot be given the ids that the target has already received.
 The spans of a function that runs in the node's process are therefore not children of its attempt.
+A test call has no stored record, and so no spans.
 """
 
 from collections.abc import Iterator, Mapping
