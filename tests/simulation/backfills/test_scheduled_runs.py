@@ -8,6 +8,7 @@ import pytest
 from tests.simulation.backfills.site import EVERY_STORE, MINUTELY, NOONS, simulate
 from tests.support.scale import sampled
 from tests.support.stories.clock import MINUTE
+from tests.support.tables import table
 
 PAST = {"from": "2027-01-11T00:00", "to": "2027-01-11T00:11"}
 
@@ -31,6 +32,44 @@ def test_no_scheduled_run_is_late_or_overlaps(overlap):
         assert len(scheduled(site)) >= 3
         assert [one.delay for one in scheduled(site) if one.delay > 0.1] == []
         assert overlapping(site.calls) == []
+
+    simulate(story)
+
+
+@pytest.mark.slow
+@table(
+    ("fields", "seconds"),
+    {
+        "a tracked job's run takes over half of its interval": ({"track": "every"}, 35),
+        "a tracked job's run takes nearly all of it": ({"track": "every"}, 50),
+        "a poll's run takes over half of it": ({}, 35),
+        "twice a run's duration just exceeds the gap": ({"overlap": "queue"}, 21),
+    },
+)
+def test_without_a_long_enough_gap_scheduled_runs_wait_for_one_run(fields, seconds):
+    async def story(site):
+        await site.add_job(schedule=MINUTELY, timeout=55, **fields)
+        site.duration = seconds
+        await asyncio.sleep(2 * MINUTE)
+        await site.backfill({"from": "2027-01-11T00:00", "to": "2027-01-11T00:02"})
+        assert (await site.finish(within=30 * MINUTE))["succeeded"] == 3
+        minutes = [int(one.period[14:16]) for one in scheduled(site)]
+        assert minutes == list(range(1, len(minutes) + 1))
+        assert max(one.delay for one in scheduled(site)) < seconds
+        assert (overlapping(site.calls), await site.incidents()) == ([], [])
+
+    simulate(story)
+
+
+@pytest.mark.slow
+def test_a_repair_of_a_job_that_is_busy_most_of_the_time_runs():
+    async def story(site):
+        await site.add_job(schedule=MINUTELY, timeout=55, track="every")
+        site.duration, site.fails = 35, lambda _: len(site.calls) == 1
+        await asyncio.sleep(3 * MINUTE)
+        await site.api("POST", "/jobs/load/repairs")
+        assert (await site.finish(within=3 * MINUTE))["succeeded"] == 1
+        assert site.periods().count("2027-01-12T00:01:00Z") == 2
 
     simulate(story)
 

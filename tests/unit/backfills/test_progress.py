@@ -177,7 +177,7 @@ def test_a_chain_is_about_to_start_only_if_every_parent_expects_a_result(second_
 async def advanced(job, progress=None, **fields):
     """Check a backfill once, whose runs take a second."""
     quiet = Surroundings(
-        job=job, unfinished=(), next_due=None, estimate=1_000, pool=None, parents=()
+        job=job, unfinished=(), next_due=None, gap_began=None, estimate=1_000, pool=None, parents=()
     )
     store = InMemory()
     await store.create_jobs([new_job(job, after=NOW + DAY)], limits=NO_LIMITS)
@@ -186,6 +186,11 @@ async def advanced(job, progress=None, **fields):
         now=NOW + DAY,
     )
     return after
+
+
+QUEUE, SKIP = {"overlap": Overlap.QUEUE}, {"overlap": Overlap.SKIP}
+UNSTATED = {"defaults": ("overlap",)}
+GIVES_WAY = "scheduled_run"
 
 
 def hourly(**fields):
@@ -208,6 +213,25 @@ async def test_a_backfill_waits_for_any_run_that_it_must_not_overlap(overlap, ho
         execution(load, NOW + hour * HOUR, trigger=TriggerKind(trigger)),
     )
     assert (await advanced(load, unfinished=runs)).waiting_for == wait
+
+
+@table(
+    ("fields", "gap", "wait"),
+    {
+        "it lets the next run pass first, as a longer gap may follow": (QUEUE, None, GIVES_WAY),
+        "it takes a gap that is too short from its start": (QUEUE, 39 * MINUTE, None),
+        "it takes one whose start a check could miss": (QUEUE, 40 * MINUTE + 999, None),
+        "it has come too late for a long gap, and waits for the next": (QUEUE, HOUR, GIVES_WAY),
+        "a poll's default lets it take a short gap": (SKIP | UNSTATED, 39 * MINUTE, None),
+        "a stated skip would lose a run": (SKIP, 39 * MINUTE, GIVES_WAY),
+        "replace would cancel it": ({"overlap": Overlap.REPLACE}, 39 * MINUTE, GIVES_WAY),
+    },
+)
+async def test_a_run_of_forty_minutes_delays_a_scheduled_one_only_if_it_must(fields, gap, wait):
+    due = NOW + DAY + 30 * MINUTE
+    began = gap and due - gap
+    after = await advanced(hourly(**fields), next_due=due, gap_began=began, estimate=40 * MINUTE)
+    assert after.waiting_for == wait
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""When a backfill starts its next run: only where no scheduled run would have to wait for it."""
+"""When a backfill starts its next run: where scheduled runs wait for it as little as possible."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -50,6 +50,8 @@ class Surroundings:
     """The job's unfinished executions."""
     next_due: Millis | None
     """When the job's next scheduled run is due, or may be released by its parents."""
+    gap_began: Millis | None
+    """When a scheduled run last ended, if it became due after the backfill's last progress."""
     estimate: Millis
     """The result of ``estimate_duration``."""
     pool: PoolDemand | None
@@ -175,12 +177,28 @@ def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | 
         for run in around.unfinished
     ):
         return Wait.OTHER_RUN
-    if exclusive and around.next_due is not None:
-        longest, gap = _longest_duration(spec, around.estimate), spec.schedule.shortest_gap()
-        needed = longest if gap is None or 2 * longest <= gap else around.estimate
-        if now + needed > around.next_due:
-            return Wait.SCHEDULED_RUN
+    if exclusive and _gives_way(around, now):
+        return Wait.SCHEDULED_RUN
     return None if spec.pool is None or _pool_has_room(around, now) else Wait.POOL
+
+
+def _gives_way(around: Surroundings, now: Millis) -> bool:
+    """Whether to let the next scheduled run go first, because a run would delay it.
+
+    If a whole gap is too short, waiting would never end, so the run takes that gap. Only a gap
+    after an undelayed run counts, or the delays would add up. A job that states ``skip`` or
+    ``replace`` would lose a run by that, so its backfill stalls and alerts instead.
+    """
+    spec = around.job.spec
+    if around.next_due is None:
+        return False
+    longest, gap = _longest_duration(spec, around.estimate), spec.schedule.shortest_gap()
+    needed = longest if gap is None or 2 * longest <= gap else around.estimate
+    latest_start = around.next_due - needed
+    may_delay = spec.applied_overlap is Overlap.QUEUE or spec.leaves_open("overlap")
+    if may_delay and around.gap_began is not None and around.gap_began + RECHECK > latest_start:
+        return False
+    return now > latest_start
 
 
 def _pool_has_room(around: Surroundings, now: Millis) -> bool:
