@@ -61,6 +61,64 @@ def test_without_a_long_enough_gap_scheduled_runs_wait_for_one_run(fields, secon
     simulate(story)
 
 
+TRACKED = {"track": "every"}
+REPORT = {"report": {"after": ["load"]}}
+PATIENT = {"report": {"after": ["load"], "wait": "5m"}}
+HASTY = {"report": {"after": ["load"], "wait": "40s"}}
+LONG_CHAIN = REPORT | {"send": {"after": ["report"]}}
+
+
+@pytest.mark.slow
+@table(
+    ("fields", "later", "seconds", "succeeded"),
+    {
+        "a child outlasts a short delay": (TRACKED, REPORT, 35, 2),
+        "a child would give up after a long one": (TRACKED, REPORT, 42, 0),
+        "a longer wait lets it outlast that too": (TRACKED, PATIENT, 42, 2),
+        "a shorter wait does not outlast a short one": (TRACKED, HASTY, 35, 0),
+        "a longer chain allows a gap that delays nothing": (TRACKED, LONG_CHAIN, 25, 2),
+        "a longer chain allows no delay": (TRACKED, LONG_CHAIN, 35, 0),
+        "a poll would skip a run after a long delay": ({}, {}, 42, 0),
+        "a stated skip allows a delay that skips nothing": ({"overlap": "skip"}, {}, 35, 2),
+        "replace allows a gap that delays nothing": ({"overlap": "replace"}, {}, 25, 2),
+        "replace would cancel a run that delays another": ({"overlap": "replace"}, {}, 35, 0),
+    },
+)
+def test_a_backfill_takes_no_gap_that_would_cost_a_run(fields, later, seconds, succeeded):
+    async def story(site):
+        await site.add_job(schedule=MINUTELY, timeout=55, **fields)
+        for name, own in later.items():
+            await site.add_job(name, None, **own)
+        site.duration = lambda call: seconds if call.job == "load" else 20
+        await asyncio.sleep(2 * MINUTE)
+        await site.backfill({"from": "2027-01-11T00:00", "to": "2027-01-11T00:01"})
+        await asyncio.sleep(7 * MINUTE + 50)
+        assert (await site.progress())["succeeded"] == succeeded
+        for name in ("load", *later):
+            assert [int(one.period[14:16]) for one in scheduled(site, name)][:8] == [*range(1, 9)]
+        assert await site.incidents() == []
+
+    simulate(story)
+
+
+@pytest.mark.slow
+def test_a_backfill_without_any_gap_alerts_with_a_remedy_that_works():
+    async def story(site):
+        await site.add_job(schedule=MINUTELY, timeout=55)
+        site.duration, days = 45, {"from": "2027-01-11T00:00", "to": "2027-01-11T00:01"}
+        await asyncio.sleep(2 * MINUTE)
+        await site.backfill(days)
+        await asyncio.sleep(21 * MINUTE)
+        (problem,) = await site.problems()
+        assert "cancel it, pause the job and backfill then" in problem["remedy"]
+        await site.api("POST", "/jobs/load/backfills:cancel")
+        await site.api("POST", "/jobs/load/pause")
+        await site.backfill(days)
+        assert (await site.finish())["succeeded"] == 2
+
+    simulate(story)
+
+
 @pytest.mark.slow
 def test_a_repair_of_a_job_that_is_busy_most_of_the_time_runs():
     async def story(site):

@@ -188,9 +188,7 @@ async def advanced(job, progress=None, **fields):
     return after
 
 
-QUEUE, SKIP = {"overlap": Overlap.QUEUE}, {"overlap": Overlap.SKIP}
-UNSTATED = {"defaults": ("overlap",)}
-GIVES_WAY = "scheduled_run"
+LATER = "scheduled_run"
 
 
 def hourly(**fields):
@@ -216,21 +214,23 @@ async def test_a_backfill_waits_for_any_run_that_it_must_not_overlap(overlap, ho
 
 
 @table(
-    ("fields", "gap", "wait"),
+    ("overlap", "takes", "gap", "wait"),
     {
-        "it lets the next run pass first, as a longer gap may follow": (QUEUE, None, GIVES_WAY),
-        "it takes a gap that is too short from its start": (QUEUE, 39 * MINUTE, None),
-        "it takes one whose start a check could miss": (QUEUE, 40 * MINUTE + 999, None),
-        "it has come too late for a long gap, and waits for the next": (QUEUE, HOUR, GIVES_WAY),
-        "a poll's default lets it take a short gap": (SKIP | UNSTATED, 39 * MINUTE, None),
-        "a stated skip would lose a run": (SKIP, 39 * MINUTE, GIVES_WAY),
-        "replace would cancel it": ({"overlap": Overlap.REPLACE}, 39 * MINUTE, GIVES_WAY),
+        "it lets the next run pass first, as a longer gap may follow": ("queue", 20, None, LATER),
+        "it has come too late for a long gap, and waits for the next": ("queue", 20, 60, LATER),
+        "it takes a gap that lacks only the safety margin": ("replace", 20, 30, None),
+        "it takes a long gap whose start a check could miss": ("queue", 15.005, 30.02, None),
+        "a queue bears any delay": ("queue", 55, 30, None),
+        "skip bears a delay that ends before the following run": ("skip", 45, 30, None),
+        "a longer delay would skip that run": ("skip", 46, 30, LATER),
+        "replace bears no delay, which would cancel the run": ("replace", 31, 30, LATER),
     },
 )
-async def test_a_run_of_forty_minutes_delays_a_scheduled_one_only_if_it_must(fields, gap, wait):
-    due = NOW + DAY + 30 * MINUTE
-    began = gap and due - gap
-    after = await advanced(hourly(**fields), next_due=due, gap_began=began, estimate=40 * MINUTE)
+async def test_a_run_delays_the_one_in_half_an_hour_only_if_it_must(overlap, takes, gap, wait):
+    """``takes`` and ``gap`` are in minutes."""
+    load, due = hourly(overlap=Overlap(overlap)), NOW + DAY + 30 * MINUTE
+    began, estimate = gap and due - round(gap * MINUTE), round(2 * takes * MINUTE)
+    after = await advanced(load, next_due=due, gap_began=began, estimate=estimate)
     assert after.waiting_for == wait
 
 

@@ -48,7 +48,7 @@ class Wait(StrEnum):
         return {
             Wait.PAUSED: "the job to be resumed",
             Wait.OTHER_RUN: "another run of the job to end",
-            Wait.SCHEDULED_RUN: "the next scheduled run, which it would delay",
+            Wait.SCHEDULED_RUN: "a gap between scheduled runs, which must not overlap it",
             Wait.POOL: "a slot in the pool that no scheduled run needs",
             Wait.PARENT: "a parent",
             Wait.RESTORE: "a person to resume it after a restore",

@@ -9,8 +9,9 @@ from msgspec.structs import replace
 from tocsin.domain.alerts.detection.job_deadlines import TimeBudget
 from tocsin.domain.backfills.model import Backfill, BackfillState, Wait, cancel
 from tocsin.domain.backfills.next_run import Turn, take_turn
+from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
 from tocsin.domain.executions.model import Execution, TriggerKind
-from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.instant import FOREVER, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus, Overlap
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.pools.model import PoolLoad
@@ -139,7 +140,7 @@ def advance(
     for _ in range(MAX_PASSED):
         turn = take_turn(reader, backfill, job, around.parents)
         if turn.wait is not None or (turn.run is not None and turn.run.live):
-            backfill, run = _wait_or_start(turn, around, now)
+            backfill, run = _wait_or_start(reader, turn, around)
             return backfill, [*records, *filter(None, [run])]
         backfill = turn.backfill
         records += filter(None, [turn.run])
@@ -149,10 +150,10 @@ def advance(
 
 
 def _wait_or_start(
-    turn: Turn, around: Surroundings, now: Millis
+    reader: PeriodReader, turn: Turn, around: Surroundings
 ) -> tuple[Backfill, Execution | None]:
-    backfill, run, wait = turn
-    if run is None or (wait := _find_obstacle(run.logical_time, around, now)):
+    (backfill, run, wait), now = turn, reader.now
+    if run is None or (wait := _find_obstacle(reader, run.logical_time, around)):
         return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
     if around.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
         backfill = replace(backfill, last_chance=run.logical_time)
@@ -169,7 +170,7 @@ def is_paused_by_job(backfill: Backfill, job: Job) -> bool:
     return job.status is JobStatus.PAUSED and backfill.job_version < (job.paused_version or 0)
 
 
-def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | None:
+def _find_obstacle(reader: PeriodReader, period: Millis, around: Surroundings) -> Wait | None:
     spec = around.job.spec
     exclusive = spec.applied_overlap is not Overlap.ALLOW
     if any(
@@ -177,28 +178,43 @@ def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | 
         for run in around.unfinished
     ):
         return Wait.OTHER_RUN
-    if exclusive and _gives_way(around, now):
+    if exclusive and _gives_way(reader, around):
         return Wait.SCHEDULED_RUN
-    return None if spec.pool is None or _pool_has_room(around, now) else Wait.POOL
+    return None if spec.pool is None or _pool_has_room(around, reader.now) else Wait.POOL
 
 
-def _gives_way(around: Surroundings, now: Millis) -> bool:
-    """Whether to let the next scheduled run go first, because a run would delay it.
+def _gives_way(reader: PeriodReader, around: Surroundings) -> bool:
+    """Whether to let the next scheduled run go first, because a run might delay it.
 
-    If a whole gap is too short, waiting would never end, so the run takes that gap. Only a gap
-    after an undelayed run counts, or the delays would add up. A job that states ``skip`` or
-    ``replace`` would lose a run by that, so its backfill stalls and alerts instead.
+    If a whole gap is too short, waiting would never end. The run then needs no safety margin, and
+    may cause a delay that costs no run. Only a gap after an undelayed run counts, or the delays
+    would add up.
     """
-    spec = around.job.spec
-    if around.next_due is None:
+    spec, due = around.job.spec, around.next_due
+    if due is None:
         return False
     longest, gap = _longest_duration(spec, around.estimate), spec.schedule.shortest_gap()
     needed = longest if gap is None or 2 * longest <= gap else around.estimate
-    latest_start = around.next_due - needed
-    may_delay = spec.applied_overlap is Overlap.QUEUE or spec.leaves_open("overlap")
-    if may_delay and around.gap_began is not None and around.gap_began + RECHECK > latest_start:
-        return False
-    return now > latest_start
+    if around.gap_began is not None and around.gap_began + RECHECK + needed > due:
+        duration = around.estimate // 2
+        needed = duration - max(0, _find_time_allowed(reader, around.job) - duration)
+    return reader.now + needed > due
+
+
+def _find_time_allowed(reader: PeriodReader, job: Job) -> Millis:
+    """Return how long after its time a scheduled run may end, without the loss of any run.
+
+    After that, its job skips the next run or a child gives up. It is 0 if a delay would cancel the
+    backfill's run, or would be passed on through several jobs, whose durations are not known here.
+    """
+    children = reader.list_children(job.id, MAX_DOWNSTREAM)
+    overlap = job.spec.applied_overlap
+    if overlap is Overlap.REPLACE or any(reader.list_children(one.id, 1) for one in children):
+        return 0
+    limits = [child.spec.wait or child.spec.schedule.shortest_gap() for child in children]
+    if overlap is Overlap.SKIP:
+        limits.append(job.spec.schedule.shortest_gap())
+    return min(filter(None, limits), default=FOREVER)
 
 
 def _pool_has_room(around: Surroundings, now: Millis) -> bool:

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.subjects import own_timezone
-from tocsin.domain.backfills.model import Backfill
+from tocsin.domain.backfills.model import Backfill, Wait
 from tocsin.domain.backfills.pacing import is_paused_by_job
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
 from tocsin.domain.instant import Millis
@@ -22,9 +22,10 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     """Return what is wrong with a backfill. Failures and a stall are one problem."""
     causes = []
     is_restored = backfill.running and backfill.restored
+    is_stalled = backfill.running and now > backfill.progress_at + backfill.patience
     if is_restored:
         causes.append("The backfill waits for a person, because Tocsin was restored from a backup")
-    elif backfill.running and now > backfill.progress_at + backfill.patience:
+    elif is_stalled:
         causes.append(f"The backfill is stalled, waiting for {_describe_wait(backfill)}")
     if failures := [failure for failure in backfill.failures if not failure.reported]:
         if not backfill.running and backfill.remaining:
@@ -42,6 +43,11 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         else "The job's page shows its progress, and lets you give it up. Once it has ended, "
         f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}."
     )
+    if is_stalled and backfill.waiting_for in {Wait.SCHEDULED_RUN, Wait.OTHER_RUN}:
+        remedy = (
+            "If the job's runs leave it no gap, cancel it, pause the job and backfill then. "
+            "If they may overlap, give the job `overlap: allow` instead."
+        )
     problem = BACKFILL_FAILING.problem(
         job.name, namespace=job.namespace, cause=". ".join(causes), remedy=remedy
     )
