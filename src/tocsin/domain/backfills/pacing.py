@@ -152,7 +152,8 @@ def advance(
 def _wait_or_start(
     reader: PeriodReader, turn: Turn, around: Surroundings
 ) -> tuple[Backfill, Execution | None]:
-    (backfill, run, wait), now = turn, reader.now
+    backfill, run, wait = turn
+    now = reader.now
     if run is None or (wait := _find_obstacle(reader, run.logical_time, around)):
         return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
     if around.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:

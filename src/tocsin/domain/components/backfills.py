@@ -35,18 +35,21 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         causes.append(f"The run for {period} failed: {first.error}")
     if not causes or not is_watched(backfill, job):
         return None
-    rest = ", and another backfill runs the rest" if backfill.remaining else ""
-    remedy = (
-        "Its remaining periods may have run after the backup. Check that, and then run "
-        f"`tocsin jobs backfill {job.name}` with --resume or --cancel, or use the job's page."
-        if is_restored
-        else "The job's page shows its progress, and lets you give it up. Once it has ended, "
-        f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}."
-    )
-    if is_stalled and backfill.waiting_for in {Wait.SCHEDULED_RUN, Wait.OTHER_RUN}:
+    if is_restored:
+        remedy = (
+            "Its remaining periods may have run after the backup. Check that, and then run "
+            f"`tocsin jobs backfill {job.name}` with --resume or --cancel, or use the job's page."
+        )
+    elif is_stalled and backfill.waiting_for in {Wait.SCHEDULED_RUN, Wait.OTHER_RUN}:
         remedy = (
             "If the job's runs leave it no gap, cancel it, pause the job and backfill then. "
             "If they may overlap, give the job `overlap: allow` instead."
+        )
+    else:
+        rest = ", and another backfill runs the rest" if backfill.remaining else ""
+        remedy = (
+            "The job's page shows its progress, and lets you give it up. Once it has ended, "
+            f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}."
         )
     problem = BACKFILL_FAILING.problem(
         job.name, namespace=job.namespace, cause=". ".join(causes), remedy=remedy
