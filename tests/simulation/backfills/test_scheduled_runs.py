@@ -66,6 +66,7 @@ REPORT = {"report": {"after": ["load"]}}
 PATIENT = {"report": {"after": ["load"], "wait": "5m"}}
 HASTY = {"report": {"after": ["load"], "wait": "40s"}}
 LONG_CHAIN = REPORT | {"send": {"after": ["report"]}}
+CROWD = {f"report-{number}": {"after": ["load"]} for number in range(50)} | HASTY
 
 
 @pytest.mark.slow
@@ -74,6 +75,7 @@ LONG_CHAIN = REPORT | {"send": {"after": ["report"]}}
     {
         "a child outlasts a short delay": (TRACKED, REPORT, 35, 2),
         "a child would give up after a long one": (TRACKED, REPORT, 42, 0),
+        "any of very many children may be the one that gives up": (TRACKED, CROWD, 35, 0),
         "a longer wait lets it outlast that too": (TRACKED, PATIENT, 42, 2),
         "a shorter wait does not outlast a short one": (TRACKED, HASTY, 35, 0),
         "a longer chain allows a gap that delays nothing": (TRACKED, LONG_CHAIN, 25, 2),

@@ -13,6 +13,7 @@ from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
 from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.instant import FOREVER, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus, Overlap
+from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.pools.model import PoolLoad
 
@@ -206,13 +207,14 @@ def _find_time_allowed(reader: PeriodReader, job: Job) -> Millis:
     """Return how long after its time a scheduled run may end, without the loss of any run.
 
     After that, its job skips the next run or a child gives up. It is 0 if a delay would cancel the
-    backfill's run, or would be passed on through several jobs, whose durations are not known here.
+    backfill's run, or if the chain is too large or too deep to judge without its jobs' durations.
     """
-    children = reader.list_children(job.id, MAX_DOWNSTREAM)
-    overlap = job.spec.applied_overlap
-    if overlap is Overlap.REPLACE or any(reader.list_children(one.id, 1) for one in children):
+    chain, overlap = find_descendants(reader, job, MAX_DOWNSTREAM), job.spec.applied_overlap
+    if chain is None or overlap is Overlap.REPLACE:
         return 0
-    limits = [child.spec.wait or child.spec.schedule.shortest_gap() for child in children]
+    if any(parents != [job.id] for _, parents in chain[1:]):
+        return 0
+    limits = [child.spec.wait or child.spec.schedule.shortest_gap() for child, _ in chain[1:]]
     if overlap is Overlap.SKIP:
         limits.append(job.spec.schedule.shortest_gap())
     return min(filter(None, limits), default=FOREVER)
