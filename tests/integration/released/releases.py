@@ -26,6 +26,7 @@ FORMATS = {
     "0044": 7,
     "0044-2": 7,
     "0045": 8,
+    "0054": 9,
 }
 COMMITS = {
     "0005": "c8d41d9",
@@ -38,6 +39,7 @@ COMMITS = {
     "0044": "dffbe98b",
     "0044-2": "c7518d2a8",
     "0045": "6e15e3ede",
+    "0054": "14ea00563",
 }
 
 MASTER_KEY = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="

@@ -252,7 +252,8 @@ def test_migrations_keep_every_row(release: str, tmp_path: Path) -> None:
 def test_an_older_runner_prints_how_to_upgrade(tmp_path: Path) -> None:
     with closing(Tocsin(tmp_path)) as node:
         node.start()
-        for release in set(releases_with("tocsin.pyz")) - {OLDEST_RUNNER}:
+        with_runner = releases_with("tocsin.pyz")
+        for release in with_runner[: with_runner.index(OLDEST_RUNNER)]:
             with closing(Host(tmp_path / release, download=read(release, "tocsin.pyz"))) as host:
                 host.define(hello="echo hello")
                 key = node.post("/runners", {"name": release})["key"]
