@@ -14,9 +14,9 @@ from tests.integration.released.releases import LATEST, read_json
 from tests.support.processes.process import Tocsin
 from tocsin.cli.main import app
 
-# The changelog explains these.
-RENAMED_SCHEMAS = {"Trouble"}
-REMOVED_USAGES = {f"tocsin database {command} --keep-format" for command in ("restore", "hold")}
+# The changelog must explain each entry.
+RENAMED_SCHEMAS: set[str] = set()
+REMOVED_USAGES: set[str] = set()
 
 
 def properties(document, schema, depth=0):
