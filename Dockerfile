@@ -78,7 +78,7 @@ RUN --mount=type=cache,target=/var/cache/uv --mount=type=secret,id=netrc,target=
 
 FROM ${PYTHON_IMAGE}
 
-ARG VERSION=0.10.0
+ARG VERSION=0.11.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="Tocsin" \
       org.opencontainers.image.description="A job scheduler and cron monitor that calls URLs, runs commands and alerts you to failures." \

@@ -23,4 +23,4 @@ configMapGenerator:
 images:
   - name: tocsin
     newName: registry.example.com/tocsin
-    newTag: 0.10.0
+    newTag: 0.11.0

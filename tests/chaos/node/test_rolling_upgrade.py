@@ -416,8 +416,8 @@ def test_a_new_feature_waits_for_the_old_node_which_then_cannot_return(old_code,
 
 
 @pytest.fixture(scope="module")
-def code_of_0_8_0(tmp_path_factory):
-    return forkable_path(released_code("0044-2", tmp_path_factory.mktemp("release"))["PYTHONPATH"])
+def code_of_0_9_0(tmp_path_factory):
+    return forkable_path(released_code("0045", tmp_path_factory.mktemp("release"))["PYTHONPATH"])
 
 
 def wait_for_leases_in(node):
@@ -435,8 +435,8 @@ def assert_too_new_for(old_name, node):
 
 
 @pytest.mark.slow
-def test_a_node_does_not_start_beside_0_8_0(code_of_0_8_0, tmp_path):
-    env = SETTINGS | code_of_0_8_0
+def test_a_node_does_not_start_beside_0_9_0(code_of_0_9_0, tmp_path):
+    env = SETTINGS | code_of_0_9_0
     old = Tocsin(tmp_path, env=env, name="old", options=("--node-name", "old"))
     new = Tocsin(tmp_path, env=SETTINGS, name="new", options=("--node-name", "new"))
     with contextlib.closing(old), contextlib.closing(new):
@@ -444,14 +444,14 @@ def test_a_node_does_not_start_beside_0_8_0(code_of_0_8_0, tmp_path):
         assert_too_new_for("old", new)
         assert old.terminate() == 0
         assert new.start().is_ready()
-        assert_refused(code_of_0_8_0, f"sqlite:///{old.database}")
+        assert_refused(code_of_0_9_0, f"sqlite:///{old.database}")
 
 
 @pytest.mark.alone
 @pytest.mark.exhaustive
 @pytest.mark.needs("etcd")
-def test_a_replica_does_not_start_beside_0_8_0(code_of_0_8_0, tmp_path):
-    with Replicas(tmp_path, env=SETTINGS | STEADY | code_of_0_8_0) as cluster:
+def test_a_replica_does_not_start_beside_0_9_0(code_of_0_9_0, tmp_path):
+    with Replicas(tmp_path, env=SETTINGS | STEADY | code_of_0_9_0) as cluster:
         cluster.start().wait_healthy()
         leader, follower = cluster.leader(), cluster.followers()[0]
         assert follower.terminate() == 0

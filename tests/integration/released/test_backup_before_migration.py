@@ -8,9 +8,10 @@ from types import SimpleNamespace
 import pytest
 
 from tests.integration.released.databases import restored
-from tests.integration.released.releases import MASTER_KEY
+from tests.integration.released.releases import FORMATS, LATEST, MASTER_KEY
 from tests.support.processes.process import Tocsin, wait_until
 from tocsin.node import databases
+from tocsin.store.migrations import HEAD
 from tocsin.store.sqlite import automatic_backups
 
 
@@ -42,9 +43,11 @@ def test_one_backup_has_the_old_schema_and_replaces_that_of_an_earlier_attempt(t
 
 
 def test_a_file_that_needs_only_a_new_format_is_backed_up_too(tmp_path, backup):
-    url = restored("sqlite", "0045", tmp_path)
+    url = restored("sqlite", LATEST, tmp_path)
+    migrate(url)
+    backup.unlink()
     assert migrate(url) == ["backup"]
-    assert [row[1] for row in schema(backup)] == [8]
+    assert [row[:2] for row in schema(backup)] == [(HEAD, FORMATS[LATEST])]
     assert list(tmp_path.glob("*before*")) == [backup]
 
 

@@ -18,6 +18,16 @@ from tocsin.services.jobs.creation_validation import EAGER_GUARD_SIZE
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.nodes.formats import store_format
 
+SAMPLE_FEATURES = [
+    Feature(FORMAT, "job", "outputs"),
+    Feature(FORMAT, "job", "params.*.choices"),
+    Feature(FORMAT, "job", "retry.on=exit_status"),
+    Feature(FORMAT, "job", "target.same_runner", default=False),
+    Feature(FORMAT, "person", "tags"),
+    Feature(FORMAT, "secret", "in_body", default=False),
+]
+"""Released features with each kind of selector, which test the guard while none is new."""
+
 
 @pytest.fixture
 async def api():
@@ -131,7 +141,7 @@ def test_a_feature_without_a_stated_format_is_detected(feature):
 
 @pytest.mark.parametrize(
     "feature",
-    [*FEATURES, *(Feature(FORMAT, resource) for resource in MINIMAL)],
+    [*FEATURES, *SAMPLE_FEATURES, *(Feature(FORMAT, resource) for resource in MINIMAL)],
     ids=lambda feature: f"{feature.resource} {feature.selector}",
 )
 async def test_a_feature_is_rejected_until_the_format_is_raised(api, introduce, feature):

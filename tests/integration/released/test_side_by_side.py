@@ -50,6 +50,30 @@ def test_history_before_a_migration_is_not_judged_by_newer_rules(kind, tmp_path)
 
 
 @ON_BOTH
+@pytest.mark.parametrize("release", ["0045", "0054"], ids=["0.9.0", "an unfinished upgrade"])
+def test_format_8_is_migrated_only_once_the_nodes_of_0_9_0_have_stopped(kind, release, tmp_path):
+    url, began = restored(kind, release, tmp_path), now_ms()
+    execute(url, "UPDATE tocsin_version SET format = 8")
+    execute(url, registration(8))
+    with pytest.raises(SchemaMismatch, match=r"too old to run beside this version: old \(0.x\)"):
+        databases.migrate(url)
+    assert execute(url, "SELECT version_num, format FROM tocsin_version") == [(release, 8)]
+
+    execute(url, "UPDATE nodes SET lease_until = 1")
+    assert databases.migrate(url)
+    assert execute(url, "SELECT format FROM tocsin_version") == [(PREVIOUS_FORMAT,)]
+    ((since,),) = execute(url, "SELECT value FROM facts WHERE name = 'format_9_since'")
+    assert began <= int(since) <= now_ms()
+
+
+@ON_BOTH
+def test_a_database_that_began_with_format_9_gets_no_time_of_an_upgrade_to_it(kind, tmp_path):
+    url = restored(kind, "0054", tmp_path)
+    databases.migrate(url)
+    assert execute(url, "SELECT value FROM facts WHERE name = 'format_9_since'") == []
+
+
+@ON_BOTH
 def test_an_unfinished_upgrade_from_0_5_0_continues_once_its_nodes_have_stopped(kind, tmp_path):
     url = restored(kind, "0042", tmp_path)
     execute(url, "UPDATE tocsin_version SET format = 6")

@@ -13,6 +13,7 @@ from tests.support.store.copies import IDENTITY, entries, quick_folder, rows_of
 from tocsin.api.runners import protocol
 from tocsin.api.server.preset_response import PRESET_RESPONSE
 from tocsin.domain.errors import SchemaMismatch
+from tocsin.domain.formats import PREVIOUS_FORMAT
 from tocsin.node.replication.routing import LeaderRouter
 from tocsin.store import migrations
 from tocsin.store.replicated.log import EntryKind, LogEntry
@@ -59,7 +60,7 @@ async def test_old_programs_follow_a_migration_and_may_lead_after_it(
     await cluster.until(new.opened.done)
     assert (1,) in await write(await cluster.leader(), COUNT_FAILURES)
     assert (await cluster.agreed())["alembic_version"] == {("0048", None)}
-    assert (await cluster.agreed())["tocsin_version"] == {(migrations.HEAD, 8, None)}
+    assert (await cluster.agreed())["tocsin_version"] == {(migrations.HEAD, PREVIOUS_FORMAT, None)}
     first, *later = (LogEntry.unpack(one.data) for one in entries(cluster.etcd))
     assert (first.kind, first.schema) == (EntryKind.SCHEMA, OLD)
     assert {one.schema for one in later} == {migrations.HEAD}

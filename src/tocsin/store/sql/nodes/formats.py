@@ -45,7 +45,7 @@ def list_nodes_before(conn: Connection, number: int) -> list[Node]:
 def load_upgrade_time(conn: Connection, number: int) -> Millis:
     """Return when the stored format rose to ``number``, or 0 if it began there.
 
-    Ask only for format 7 or 8, which migrations give to every database.
+    Ask only for a format from 7 to 9, which migrations give to every database.
     """
     return int(get_metadata(conn, _UPGRADE_TIME.format(number)) or 0)
 
