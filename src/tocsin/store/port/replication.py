@@ -96,8 +96,6 @@ class ReplicaInfo:
     stopping: bool = False
     degraded: str = ""
     """Its impairment: why it should lead only as a last resort. The node stays ready."""
-    has_fingerprint: bool = True
-    """Only published, because a node of 0.9.0 counts a copy without it as equal to its own."""
 
     @property
     def usable(self) -> bool:

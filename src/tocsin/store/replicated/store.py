@@ -174,7 +174,7 @@ class ReplicatedStore(SqlStore):
             lambda encoded: RecordResult(
                 stored=list(map(execution_from_row, encoded[0])),
                 rejected=encoded[1],
-                has_unblocked=any(encoded[2:]),  # A leader of format 8 does not send it.
+                has_unblocked=encoded[2],
             ),
         )
 

@@ -12,7 +12,6 @@ down_revision = "0051"
 branch_labels = None
 depends_on = None
 
-_MERGING = "SELECT pg_advisory_xact_lock(7308604895131414)"  # A node of 0.9.0 may be at it.
 _DAYS = """SELECT relname, relispartition FROM pg_class
     WHERE relname ~ '^executions_(p|moving_)[0-9]{8}$' AND relkind = 'r'
         AND pg_table_is_visible(oid)
@@ -23,7 +22,6 @@ def upgrade() -> None:
     conn = op.get_bind()
     if conn.dialect.name != "postgresql":
         return
-    op.execute(_MERGING)
     for day, is_attached in conn.execute(sa.text(_DAYS)).all():
         if is_attached:
             op.execute(f"ALTER TABLE executions DETACH PARTITION {day}")
