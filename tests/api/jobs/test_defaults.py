@@ -1,6 +1,8 @@
 """Defaults are the same on every interface, follow each save, and change no stored job unasked."""
 
 import itertools
+from contextlib import contextmanager
+from functools import partial
 
 import pytest
 
@@ -12,9 +14,10 @@ from tests.api.runners.schedules import BACKUP, allowed, send
 from tests.support.build import NOW
 from tests.support.store.stores import InMemory
 from tocsin.domain.instant import MINUTE, format_instant
-from tocsin.services.jobs.definitions import JobDefaults
+from tocsin.domain.jobs.model import JobSpec
+from tocsin.services.jobs import batches
+from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.jobs.schemas import READ_ONLY
-from tocsin.store.sql.nodes.formats import store_format
 
 __all__ = ["lab", "quick"]
 
@@ -43,15 +46,15 @@ async def patch(api, name="work", **fields):
     return (await api.ask("PATCH", f"{JOBS}/{name}", json=fields)).json()
 
 
-async def set_format(api, number):
-    await api.store._db.write(lambda conn: store_format(conn, number))
-
-
-@pytest.fixture
-async def upgrading(api):
-    """A server beside nodes of 0.9.0."""
-    await set_format(api, 8)
-    return api
+@contextmanager
+def like_0_9_0():
+    """Store new jobs with the old defaults, and list no failure of a one-off job, as 0.9.0 did."""
+    with pytest.MonkeyPatch.context() as patched:
+        patched.setattr(batches, "read_definition", partial(read_definition, as_before=True))
+        # A template would be cached, and give the old defaults to later jobs.
+        patched.setattr(batches.BulkJobParser, "_job_from_template", lambda *_: None)
+        patched.setattr(JobSpec, "tracks_own_runs", False)
+        yield
 
 
 async def test_a_batch_gives_each_job_what_it_would_get_alone(api):
@@ -213,38 +216,37 @@ async def test_a_changed_setting_wakes_no_job_and_makes_no_call_again():
 # --- jobs from 0.9.0
 
 
-async def test_until_the_format_has_risen_a_job_gets_what_0_9_0_gave_it(upgrading):
-    plain, preset = await put(upgrading), await put(upgrading, "pay", preset="every")
+async def test_a_job_of_an_emulated_api_gets_what_0_9_0_gave_it(api):
+    tags = ["task-scheduler"]
+    plain, preset = await put(api, tags=tags), await put(api, "pay", tags=tags, preset="every")
     assert (policies(plain), policies(preset)) == (OF_0_9_0, ("30s", 4, "10s", "queue"))
     assert "timeout" not in preset["retry"]["on"]
     assert "defaults" not in plain | preset
 
 
-async def test_a_stored_job_keeps_its_values_until_it_is_put_again(upgrading):
-    await put(upgrading)
-    await set_format(upgrading, 9)
-    assert policies(await patch(upgrading, schedule=MINUTELY)) == OF_0_9_0
-    assert policies(await put(upgrading, schedule=MINUTELY)) == OF_POLL
+async def test_a_stored_job_keeps_its_values_until_it_is_put_again(api):
+    with like_0_9_0():
+        await put(api)
+    assert policies(await patch(api, schedule=MINUTELY)) == OF_0_9_0
+    assert policies(await put(api, schedule=MINUTELY)) == OF_POLL
 
 
 @pytest.mark.parametrize(
     ("way", "is_bound"), [("patch", False), ("put", True), ("apply", True), ("request", True)]
 )
-async def test_a_stored_child_follows_its_parents_host_once_it_is_put_again(
-    upgrading, way, is_bound
-):
+async def test_a_stored_child_follows_its_parents_host_once_it_is_put_again(api, way, is_bound):
     child = {"schedule": None, "after": ["dump"], "target": {"command": "upload", "runner": ["db"]}}
-    await put(upgrading, "dump", target={"command": "dump", "runner": ["db"]})
-    assert "same_runner" not in (await put(upgrading, **child))["target"]
-    await set_format(upgrading, 9)
+    with like_0_9_0():
+        await put(api, "dump", target={"command": "dump", "runner": ["db"]})
+        assert "same_runner" not in (await put(api, **child))["target"]
     if way == "apply":
-        plan = await send_files(upgrading.client, "apply", jobs=[{"name": "work", **child}])
+        plan = await send_files(api.client, "apply", jobs=[{"name": "work", **child}])
         assert "target.same_runner" in str(plan["steps"])
     elif way == "put":
-        await put(upgrading, **child)
+        await put(api, **child)
     else:
-        await patch(upgrading, **({"tags": ["a"]} if way == "patch" else {"use_defaults": True}))
-    assert (await upgrading.get(f"{JOBS}/work"))["target"].get("same_runner", False) is is_bound
+        await patch(api, **({"tags": ["a"]} if way == "patch" else {"use_defaults": True}))
+    assert (await api.get(f"{JOBS}/work"))["target"].get("same_runner", False) is is_bound
 
 
 @pytest.mark.parametrize(
@@ -266,10 +268,10 @@ async def test_a_stored_child_follows_its_parents_host_once_it_is_put_again(
         ),
     ],
 )
-async def test_a_stored_job_gets_the_new_defaults_on_request(upgrading, stated, change, expected):
-    await put(upgrading, **stated)
-    await set_format(upgrading, 9)
-    job = await patch(upgrading, **change)
+async def test_a_stored_job_gets_the_new_defaults_on_request(api, stated, change, expected):
+    with like_0_9_0():
+        assert "defaults" not in await put(api, **stated)
+    job = await patch(api, **change)
     assert (policies(job), "timeout" in job["retry"]["on"]) == (expected, False)
 
 
@@ -278,28 +280,27 @@ async def test_the_request_leaves_a_new_job_what_it_states(api):
     assert (await patch(api, use_defaults=True))["version"] == 1
 
 
-async def test_the_upgrade_lists_no_earlier_failure_but_tracks_waiting_calls(upgrading):
+async def test_the_upgrade_lists_no_earlier_failure_but_tracks_waiting_calls(api):
     async def undone():
-        return [item["job_name"] for item in (await upgrading.get(f"{API}/undone"))["items"]]
+        return [item["job_name"] for item in (await api.get(f"{API}/undone"))["items"]]
 
     once = {"max_attempts": 1}
-    await put(upgrading, "earlier", ONCE, retry=once)
-    await put(upgrading, "later", {"at": format_instant(NOW + 2 * MINUTE)}, retry=once)
-    upgrading.clock.now += MINUTE
-    await upgrading.run(ok=False)
-    await set_format(upgrading, 9)
-    await put(upgrading, "earlier", ONCE, retry=once)
+    with like_0_9_0():
+        await put(api, "earlier", ONCE, retry=once)
+        await put(api, "later", {"at": format_instant(NOW + 2 * MINUTE)}, retry=once)
+        api.clock.now += MINUTE
+        await api.run(ok=False)
+    await put(api, "earlier", ONCE, retry=once)
     assert await undone() == []
-    upgrading.clock.now += MINUTE
-    await upgrading.run(ok=False)
+    api.clock.now += MINUTE
+    await api.run(ok=False)
     assert await undone() == ["later"]
 
 
 async def test_a_runner_that_puts_its_jobs_again_changes_none(lab):
-    await set_format(lab.api, 8)
     runner, backup = await allowed(lab), {"schedule": NIGHTLY}
-    await send(runner, backup=backup)
-    await set_format(lab.api, 9)
+    with like_0_9_0():
+        await send(runner, backup=backup)
     await send(runner, backup=backup | {"description": "Dumps"}, report=backup)
     jobs = [await lab.api.get(path) for path in (BACKUP, f"{JOBS}/db-1.report")]
     assert [job["overlap"] for job in jobs] == ["allow", "queue"]

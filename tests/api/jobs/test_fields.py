@@ -159,14 +159,19 @@ RELEASED = Path(__file__).with_name("stored_definitions.jsonl").read_text().spli
 
 @pytest.mark.parametrize("case", [json.loads(line) for line in RELEASED])
 def test_stored_text_and_lane_are_those_of_the_released_version(case):
-    definition = read_definition(case["request"], defaults=JobDefaults(), now=NOW, as_before=True)
-    single = lifecycle.plan_create(definition, job_id="id", namespace="default", now=NOW)
+    def create(**options):
+        definition = read_definition(case["request"], defaults=JobDefaults(), now=NOW, **options)
+        return lifecycle.plan_create(definition, job_id="id", namespace="default", now=NOW)
+
+    old, single = create(as_before=True), create()
+    assert (old.written, old.timer.lane) == (case["stored"], case["lane"])
+    assert old.job.spec == spec_from_json(load_json(case["stored"]))
     reader = BulkJobParser(
         defaults=JobDefaults(), now=NOW, namespace="default", new_id=lambda: "id"
     )
-    for new in (single, *(reader.read(case["request"], as_before=True) for _ in range(2))):
-        assert (new.written, new.timer.lane) == (case["stored"], case["lane"])
-        assert new.job.spec == spec_from_json(load_json(case["stored"]))
+    for new in (single, *(reader.read(case["request"]) for _ in range(2))):
+        assert (new.written, new.timer.lane) == (single.written, case["lane"])
+        assert new.job.spec == spec_from_json(load_json(single.written))
     assert spec_text(spec_from_json(load_json(case["stored"]))) == case["stored"]
 
 

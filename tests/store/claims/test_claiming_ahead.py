@@ -1,6 +1,7 @@
 """A job that forbids overlap is claimed ahead of its time, unless it has an unfinished run."""
 
 import pytest
+from sqlalchemy import update
 
 from tests.support.build import MINUTE, NOW, SECOND, job, succeed, timer, triggered
 from tests.support.store.drive import (
@@ -16,19 +17,14 @@ from tests.support.store.drive import (
 )
 from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.jobs.model import Overlap
-from tocsin.store.sql.nodes.formats import store_format
+from tocsin.store.sql.jobs.tables import timers
 
 EARLY, NEXT = NOW - SECOND, NOW + MINUTE
 POLICIES = pytest.mark.parametrize("overlap", [Overlap.SKIP, Overlap.QUEUE])
 
 
-async def set_format(store, number):
-    await store._write(lambda tx: store_format(tx.conn, number))
-
-
 @pytest.fixture(autouse=True)
-async def upgraded(store):
-    await set_format(store, 9)
+async def nodes(store):
     await join(store, "inc-a", "inc-b")
 
 
@@ -107,18 +103,9 @@ async def test_a_claim_that_was_not_due_is_rescued_without_a_lost_attempt(store)
 
 
 @POLICIES
-async def test_all_timers_stay_exact_while_nodes_of_format_8_may_claim_them(store, overlap):
-    await set_format(store, 8)
-    of = job(overlap=overlap)
-    await add(store, of)
-
-    async def run_exactly(due):
-        assert not (await claim(store, due, exact_limit=0)).claims
-        await record(store, succeed(await claim_one(store, due, limit=0), due), now=due)
-
-    await run_exactly(NOW)
-    await run_exactly(NEXT)
-    await change(store, of, now=NEXT, timer=timer(of, after=NEXT), description="Edited")
-    await set_format(store, 9)
-    await run_exactly(NEXT + MINUTE)
-    assert await claim_one(store, NEXT + 2 * MINUTE - SECOND)
+async def test_an_exact_timer_of_0_9_0_is_claimed_ahead_after_its_next_fire(store, overlap):
+    await add(store, job(overlap=overlap))
+    await store._write(lambda tx: tx.conn.execute(update(timers).values(exact=True)))
+    assert not (await claim(store, NOW, exact_limit=0)).claims
+    await record(store, succeed(await claim_one(store, NOW, limit=0), NOW), now=NOW)
+    assert await claim_one(store, NEXT - SECOND)

@@ -12,6 +12,7 @@ from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
 from tocsin.node.checks.services import check_upgrade
 from tocsin.store.port.periods import UndoneQuery
 from tocsin.store.sql.nodes.formats import store_format
+from tocsin.store.sql.periods.reader import read_periods_in
 
 OLD = replace(node("inc-old"), name="old", load={"format": FORMAT - 1})
 
@@ -54,6 +55,16 @@ async def test_an_old_node_cannot_register_afterwards(upgrading):
     with pytest.raises(StoreError, match="a newer Tocsin has upgraded it"):
         await upgrading.register(OLD)
     assert [registered.format for registered in await upgrading.nodes()] == [FORMAT]
+
+
+async def test_the_period_reader_has_a_format_only_once_it_has_risen(upgrading):
+    def ask(tx):
+        return [read_periods_in(tx, NOW).has_format(number) for number in (FORMAT - 1, FORMAT)]
+
+    assert await upgrading._write(ask) == [True, False]
+    await upgrading.leave(OLD.incarnation)
+    assert await upgrading.raise_format(NOW)
+    assert await upgrading._write(ask) == [True, True]
 
 
 async def test_the_list_of_undone_work_is_complete_since_the_upgrade_to_format_7(upgrading):

@@ -7,12 +7,12 @@ next poll tries again, and the last one makes the timer exact for that fire, whi
 its due time.
 """
 
+from msgspec.structs import replace
+
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE
 from tocsin.domain.jobs.model import JobSpec, Overlap
-
-CLAIM_AHEAD_FORMAT = 9
-"""Nodes of earlier formats claim a timer that is not exact without looking for unfinished runs."""
 
 _WAITS_OR_SKIPS = frozenset({Overlap.SKIP, Overlap.QUEUE})
 
@@ -22,6 +22,17 @@ def is_claimed_ahead_if_idle(spec: JobSpec) -> bool:
     if spec.overlap not in _WAITS_OR_SKIPS or spec.is_decided_at_start:
         return False
     return spec.target.deferral is None
+
+
+def allow_claim_ahead(timer: Timer, spec: JobSpec) -> Timer:
+    """Return the timer to store for a job, which is not exact if it may be claimed ahead.
+
+    ``build_timer`` makes the timer of a job that forbids overlap exact, which is always safe. A
+    timer that is stored without passing through here only takes the slower way for one fire.
+    """
+    if timer.exact and is_claimed_ahead_if_idle(spec):
+        return replace(timer, exact=False)
+    return timer
 
 
 def blocks_next_run_soon(execution: Execution, spec: JobSpec) -> bool:

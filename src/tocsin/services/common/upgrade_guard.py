@@ -54,20 +54,6 @@ class UpgradeGuard:
         )
 
 
-class FormatCheck:
-    """Tells whether the stored format has risen to a number, and reads it only until it has."""
-
-    def __init__(self, store: NodeReader, number: int) -> None:
-        self._store = store
-        self._number = number
-        self._has_risen = False
-
-    async def has_risen(self) -> bool:
-        """Whether every node has that format or a newer one."""
-        self._has_risen = self._has_risen or await self._store.stored_format() >= self._number
-        return self._has_risen
-
-
 def added_job_features(spec: JobSpec, previous: JobSpec | None = None) -> list[Feature]:
     """List the features that a job's definition adds."""
     before = None if previous is None else spec_to_json(previous)

@@ -12,7 +12,6 @@ from tocsin.domain.calendars.lost_work import require_no_lost_work
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.runners.managed_jobs import mark_managed
 from tocsin.domain.schedule.open_days import OpenDays
@@ -20,7 +19,7 @@ from tocsin.pacing import cooperatively
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrade_guard import FormatCheck, UpgradeGuard, added_job_features
+from tocsin.services.common.upgrade_guard import UpgradeGuard, added_job_features
 from tocsin.services.common.validation import MAX_PROBLEMS
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.batches import BulkJobParser, ValidatedParts
@@ -80,7 +79,6 @@ class CreationValidator(ScopedService):
         self._max_batch = max_batch
         self._vault = vault
         self._parts = ValidatedParts()
-        self._defaults_format = FormatCheck(store, DEFAULTS_FORMAT)
 
     def read_batch_items(self, data: object) -> Sequence[object]:
         """Extract the list from ``{"jobs": [...]}``; raises ``InvalidInput`` if it is invalid."""
@@ -168,7 +166,6 @@ class CreationValidator(ScopedService):
         """
         limits = await self._namespace_limits.get()
         checked: list[NewJob | InvalidInput | Forbidden] = []
-        as_before = not await self._defaults_format.has_risen()
         whole, runner = self._scope.sees_all_jobs, self._scope.runner
         guard = None
         if len(items) >= EAGER_GUARD_SIZE:
@@ -184,7 +181,7 @@ class CreationValidator(ScopedService):
         async for item in cooperatively(items):
             try:
                 fields, paused = split_paused(item) if runner else (item, False)
-                new = reader.read(fields, as_before=as_before)
+                new = reader.read(fields)
                 if new.job.spec.schedule.days is not None:
                     calendars = calendars or await load_calendars(self._store, new.job.namespace)
                     new = _with_calendar(new, calendars)

@@ -7,7 +7,6 @@ from msgspec import structs
 
 from tocsin.domain.calendars.lost_work import require_no_lost_work
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.defaults import DEFAULTS_FORMAT
 from tocsin.domain.jobs.lifecycle import JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.schedule.pinned_runs import keep_pins
@@ -15,7 +14,7 @@ from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrade_guard import FormatCheck, UpgradeGuard, added_job_features
+from tocsin.services.common.upgrade_guard import UpgradeGuard, added_job_features
 from tocsin.services.common.validation import require_object
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
@@ -57,7 +56,6 @@ class EditValidator(ScopedService):
         self._defaults = defaults
         self._namespace_limits = namespace_limits
         self._vault = vault
-        self._defaults_format = FormatCheck(store, DEFAULTS_FORMAT)
 
     async def validate(self, job: Job, data: object, now: Millis) -> JobDefinition:
         """Return a job's new definition; raises ``InvalidInput`` or ``Conflict``."""
@@ -71,8 +69,7 @@ class EditValidator(ScopedService):
             previous=job.spec.schedule,
             previous_target=job.spec.target,
             own_id=job.id,
-            as_before=(bool(runner) and _keeps_values(job, data))
-            or not await self._defaults_format.has_risen(),
+            as_before=bool(runner) and _keeps_values(job, data),
         )
         schedule = await with_calendar(self._store, job.namespace, definition.spec.schedule, now)
         definition = replace(definition, spec=structs.replace(definition.spec, schedule=schedule))

@@ -192,9 +192,9 @@ class ClaimStore(Protocol):
         is queued if a replaced one must wait for its worker, or if a manual retry is unfinished.
 
         If a job forbids overlap and ``is_claimed_ahead_if_idle``, its next timer is stored as not
-        exact, from format 9 on. If ``plan`` makes such a timer exact instead of planning its fire,
-        that is stored only up to ``last_chance_until``, and ``made_exact_at`` reports it. A job to
-        which a run is being added counts as busy.
+        exact. If ``plan`` makes such a timer exact instead of planning its fire, that is stored
+        only up to ``last_chance_until``, and ``made_exact_at`` reports it. A job to which a run is
+        being added counts as busy.
 
         Pending executions are due at ``available_at``, which remains their start time. A queued
         execution is claimed only if the job's other unfinished executions are all queued behind it

@@ -6,6 +6,7 @@ from collections.abc import Set as AbstractSet
 
 from sqlalchemy import Connection, delete, select
 
+from tocsin.domain.claims.claiming_ahead import allow_claim_ahead
 from tocsin.domain.errors import CapacityExceeded, FieldProblem, InvalidInput
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.targets.registry import UnknownTarget
@@ -19,7 +20,6 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.dependencies.work import note_new_jobs
-from tocsin.store.sql.jobs.ahead_timers import AheadTimers
 from tocsin.store.sql.jobs.columns import JOB_COLUMNS
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import job_capabilities, jobs
@@ -44,9 +44,8 @@ def insert_related_rows(tx: Transaction, new: Sequence[NewJob]) -> None:
     created = [new_job.job for new_job in new]
     add_required_capabilities(conn, created)
     note_new_jobs(tx, created)
-    choose = AheadTimers(conn).choose
     first = [
-        timer_row(choose(new_job.timer, new_job.job.spec))
+        timer_row(allow_claim_ahead(new_job.timer, new_job.job.spec))
         for new_job in new
         if new_job.timer is not None
     ]

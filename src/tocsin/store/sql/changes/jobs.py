@@ -14,6 +14,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.policy.rule_pauses import pausing_rule
 from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.claims.claiming_ahead import allow_claim_ahead
 from tocsin.domain.claims.misfire_and_overlap import Timer, build_timer
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.job_changes import plan_revision
@@ -52,7 +53,6 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_job_change
 from tocsin.store.sql.executions.period_runs import record_delivery_mode
-from tocsin.store.sql.jobs.ahead_timers import AheadTimers
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.columns import JOB_COLUMNS, PAUSE_COLUMNS
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks
@@ -277,8 +277,8 @@ def _change_tags(tx: Transaction, changed: Sequence[Job]) -> None:
 
 def _replace_timers(tx: Transaction, edits: Sequence[_Edit]) -> None:
     tx.conn.execute(_DELETE_TIMERS, {"ids": [edit.job.id for edit in edits]})
-    choose = AheadTimers(tx.conn).choose
-    if rows := [timer_row(choose(edit.timer, edit.job.spec)) for edit in edits if edit.timer]:
+    timers = (allow_claim_ahead(edit.timer, edit.job.spec) for edit in edits if edit.timer)
+    if rows := list(map(timer_row, timers)):
         tx.statements.insert_timers(tx.conn, rows)
 
 

@@ -28,10 +28,6 @@ from tocsin.store.sql.dependencies.work import note_waiting_run
 from tocsin.store.sql.executions.descriptions import AttemptDescriber
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.streaming import load_jobs
-from tocsin.store.sql.periods.reader import read_periods_in
-
-_HOLDS_FORMAT = 9
-"""Older nodes cannot read a run that was held back."""
 
 _CONTEXT = select(executions.c.context).where(executions.c.id == bindparam("run"))
 _SET_CONTEXT = (
@@ -62,7 +58,7 @@ def trigger_handlers(tx: Transaction, runs: Sequence[Execution], now: Millis) ->
             run,
             job=jobs.get(run.job_id),
             last_line=_read_last_line(describer, run) if wants_error else None,
-            needs_check=_needs_check(tx, run, jobs.get(run.job_id), at),
+            needs_check=_needs_check(run, jobs.get(run.job_id)),
         )
         planned = plan_handler_run(failure, handler, at)
         if isinstance(planned, Reason):
@@ -85,13 +81,9 @@ def _read_last_line(describer: AttemptDescriber, failed: Execution) -> str | Non
     return find_last_line(described.excerpt(), described.cause)
 
 
-def _needs_check(tx: Transaction, failed: Execution, job: Job | None, now: Millis) -> bool:
+def _needs_check(failed: Execution, job: Job | None) -> bool:
     never_repeats = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
-    return (
-        never_repeats
-        and has_doubtful_call(failed)
-        and read_periods_in(tx, now).has_format(_HOLDS_FORMAT)
-    )
+    return never_repeats and has_doubtful_call(failed)
 
 
 def _needs_handler(conn: Connection, failed: Execution) -> bool:
