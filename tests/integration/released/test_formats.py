@@ -73,7 +73,7 @@ async def finish_upgrade(api):
 async def save(api, resource, fields, name="new"):
     body = {key: value for key, value in (MINIMAL[resource] | fields).items() if value is not None}
     if resource == "person":
-        return await api.client.post("/api/v1/people", json=body)
+        return await api.client.post("/api/v1/people", json=body | {"email": f"{name}@example.com"})
     if resource in {"key", "runner"}:
         return await api.client.post(f"/api/v1/{resource}s", json=body | {"name": name})
     return await api.client.put(f"/api/v1/{resource}s/{name}", json=body)
