@@ -32,15 +32,15 @@ def examples(count: int, **others: object) -> settings:
     )
 
 
-def seeds(count: int, *, first: int = 0, step: int = 1) -> list[Any]:
-    """Return ``count`` seeds as parameters, of which CI runs the first quarter.
+def seeds(count: int, *, first: int = 0, step: int = 1, one_in: int = 4) -> list[Any]:
+    """Return ``count`` seeds as parameters, of which CI runs the first ``count / one_in``.
 
     ``TOCSIN_TEST_SEED`` selects a single one instead.
     """
     if chosen := os.environ.get("TOCSIN_TEST_SEED"):
         return [int(chosen)]
     every = range(first, first + max(1, round(count * SCALE)), step)
-    return sampled(every, *every[: max(1, len(every) // 4)])
+    return sampled(every, *every[: max(1, len(every) // one_in)])
 
 
 def is_in_sample(name: str, one_in: int) -> bool:

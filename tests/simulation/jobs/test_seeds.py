@@ -37,5 +37,5 @@ def test_a_seed_replays_exactly():
 
 def test_the_oracle_shares_no_code_with_the_product():
     imports = re.compile(r"^\s*(from|import) tocsin", re.MULTILINE)
-    files = Path(__file__).parent.glob("*.py")
+    files = Path(__file__).parent.rglob("*.py")
     assert [file.name for file in files if imports.search(file.read_text())] == []
