@@ -43,6 +43,8 @@ async def play(api, section, act):
             job_id = (await api.get(path))["id"]
             request = JobPauseRequest(namespace="default", job_id=job_id, rule="give-up")
             await pause_for_alert_rule(api.context.services.jobs, request)
+        case "pause":
+            await change(api, "pause", "a", section=section)
         case _:
             await api.ask("POST", f"{path}/{act}")
 

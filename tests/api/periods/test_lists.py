@@ -36,7 +36,7 @@ async def test_periods_are_listed_newest_first_and_can_be_filtered(chain):
     assert await states(chain, "purge", **{"from": "2030-01-01"}) == []
 
     period = (await chain.api.get(f"{JOBS}/purge/periods"))["items"][1]
-    assert period["description"] == "Its run gave up waiting for dump."
+    assert period["description"] == "Its run gave up waiting for dump. No call was made."
     assert [run["id"] for run in period["executions"]] == [(await chain.runs("purge"))[1]["id"]]
 
 

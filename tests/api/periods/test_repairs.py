@@ -153,6 +153,6 @@ async def test_periods_beyond_the_limit_are_left_to_the_next_repair(failed, monk
     monkeypatch.setattr("tocsin.domain.backfills.repair.MAX_PERIODS", 1)
     started = []
     for more in (True, False):
-        assert (await post(failed, REPAIRS, 202))["more"] is more
+        assert (await post(failed, REPAIRS, 202, json={"from": "2020-01-01"}))["more"] is more
         started += await finish_runs(failed)
     assert started == on_day(13, "dump", "purge", "mail") + on_day(12, "dump", "purge", "mail")

@@ -147,10 +147,11 @@ async def test_pause_purge_and_resume_are_audited_and_leave_the_definition(api):
 
 async def test_a_429_to_a_call_that_finishes_later_holds_back_the_pool(lab):  # noqa: F811
     await lab.api.ask("PUT", DB, status=201, json={"concurrency": 5})
-    await lab.create(BEATING, "export", pool="db")
+    for name in ("export", "import"):
+        await lab.create(BEATING, name, pool="db")
     lab.status, lab.retry_after = 429, 30 * SECOND
     await lab.trigger("export")
-    wait = (await lab.get(await lab.trigger("export")))["pool_wait"]
+    wait = (await lab.get(await lab.trigger("import")))["pool_wait"]
     assert (wait["reason"], len(lab.urls)) == ("retry_after", 1)
     assert wait["held_until"] == (await lab.api.get(DB))["held_until"] is not None
 

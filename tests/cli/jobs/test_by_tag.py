@@ -1,6 +1,7 @@
 """``pause``, ``resume``, ``update`` and ``delete`` for many jobs or monitors."""
 
 import json
+import re
 
 import pytest
 
@@ -26,7 +27,8 @@ def statuses(shell, collection="jobs"):
 def test_a_tag_shows_its_list_and_a_script_needs_yes(shell, collection):
     create(shell, collection, "a", "b", "held")
     create(shell, collection, "other", tag="day")
-    shell.run(collection, "pause", "held", "--until", "2099-01-01T00:00:00Z")
+    shell.run(collection, "update", "held", "--tag=night", "--tag=held")
+    shell.run(collection, "pause", "--tag=held", "--until", "2099-01-01T00:00:00Z", "--yes")
     before = statuses(shell, collection)
     for action in ("pause", "resume", "delete"):
         assert "--yes" in shell.run(collection, action, "--tag=night", status=2)
@@ -52,16 +54,34 @@ def test_a_tag_shows_its_list_and_a_script_needs_yes(shell, collection):
     assert statuses(shell, collection) == {"other": "active"}
 
 
+@pytest.mark.parametrize("collection", ["jobs", "monitors"])
+def test_a_maintenance_wakes_only_what_it_has_paused(shell, collection):
+    create(shell, collection, "a", "b", "parked", "brief")
+    shell.run(collection, "pause", "parked", "--note", "Ask the bank first")
+    shell.run(collection, "pause", "brief", "--until", "10m")
+    end = "2099-01-01T00:00:00Z"
+    shown = shell.run(collection, "pause", "--tag=night", "--until", end, "--note=Disks", "--yes")
+    assert f"3 of the 4 {collection} that have night: a, b, brief\n" in shown
+    assert json.loads(shell.run(collection, "show", "brief", "--json"))["paused_until"] == end
+    shown = re.sub(r"\d+s ago", "1s ago", shell.run(collection, "resume", "--tag=night", "--yes"))
+    assert '\n  paused 1s ago, "Ask the bank first": parked\n' in shown
+    assert f'2 of the 4 {collection} that have night:\n  paused 1s ago, "Disks": a, b\n' in shown
+    paused = [name for name, status in statuses(shell, collection).items() if status == "paused"]
+    assert sorted(paused) == ["brief", "parked"]
+    shown = shell.run(collection, "resume", "--tag=night", "--yes", "--force")
+    assert f"resumed 2 {collection}" in shown
+
+
 def test_resuming_by_tag_names_what_an_import_has_paused(shell):
     create(shell, "jobs", "own")
-    shell.run("jobs", "pause", "own")
+    shell.run("jobs", "pause", "--tag=night", "--yes")
     imported = {"name": "imported", "tags": ["night"], "status": "paused"}
     shell.write(
         json.dumps({"jobs": [imported | {"schedule": {"every": "30d"}, "target": {"log": "x"}}]})
     )
     shell.apply()
     shown = " ".join(shell.run("jobs", "resume", "--tag=night", "--yes").split())
-    assert "as by an import, so something else may still do its work): imported --force" in shown
+    assert re.search(r"may still do its work\): paused \w+ ago: imported --force", shown)
     assert statuses(shell) == {"own": "active", "imported": "paused"}
     assert "resumed 1 job" in shell.run("jobs", "resume", "--tag=night", "--yes", "--force")
     assert statuses(shell) == {"own": "active", "imported": "active"}

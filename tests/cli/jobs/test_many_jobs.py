@@ -69,6 +69,30 @@ def test_a_script_gets_a_preview_and_needs_yes(shell, bank):
     assert shell.run("jobs", "mark", "done", "--tag", "pay") == "no undone work matches\n"
 
 
+@pytest.mark.parametrize("selection", [("unsure-1",), ("--tag", "pay", "--yes")])
+def test_a_repair_that_waits_fails_while_it_leaves_a_check(shell, bank, selection):
+    bank.fail("unsure-1")
+    repair = ("jobs", "repair", *selection, "--wait")
+    shown = shell.run(*repair, status=1)
+    assert ("tocsin runs retry " if len(selection) == 1 else "--repeat-uncertain") in shown
+    shell.run(*repair[:-1])
+    assert bank.paid == []
+    for _ in range(2):
+        shell.run(*repair, "--repeat-uncertain")
+    assert (count_undone(shell), bank.paid) == (0, ["unsure-1"])
+
+
+def test_a_repair_of_many_jobs_that_waits_names_those_that_fail_again(shell, bank):
+    bank.fail("refund-1", "refund-2")
+    bank.refused.remove("refund-2")
+    repair = ("jobs", "repair", "--tag", "pay", "--yes", "--wait", "--interval", "0s")
+    shown = shell.run(*repair, status=1)
+    assert "1 of 2 jobs repaired" in shown
+    assert "refund-2  0 of 1 period succeeded, 1 failed" in shown
+    (item,) = json.loads(shell.run(*repair, "--json"))["items"]
+    assert (item["backfill"]["state"], bank.paid) == ("succeeded", ["refund-1", "refund-2"])
+
+
 @pytest.mark.parametrize(
     "words",
     [
@@ -78,8 +102,9 @@ def test_a_script_gets_a_preview_and_needs_yes(shell, bank):
         "mark finished --tag pay",
         "repair",
         "repair bill --tag pay",
-        "repair bill --repeat-uncertain",
-        "repair --tag pay --wait",
+        "repair bill --interval 1s",
+        "repair --tag pay --period latest",
+        "repair --tag pay --wait --dry-run",
     ],
 )
 def test_one_job_and_many_cannot_be_mixed_up(shell, words):

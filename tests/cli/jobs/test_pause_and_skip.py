@@ -59,7 +59,7 @@ def test_a_pause_in_a_script_says_on_standard_error_that_times_are_owed(
     shell.run("jobs", "create", "pay", "--every", "30d", "--log", "hi", "--track", track)
     assert run(["jobs", "pause", "pay", *options]) == 0
     out, err = capfd.readouterr()
-    assert ("pay owes the scheduled times in this pause" in err) is says
+    assert ("will list the times of pay in this pause" in err) is says
     assert "owes" not in out
 
 
@@ -80,5 +80,5 @@ def test_a_longer_pause_says_on_standard_error_that_it_makes_times_owed(
     shell.run("jobs", "pause", "pay", "--until", "1h", *first)
     assert run(["jobs", "pause", "pay", *longer]) == 0
     out, err = capfd.readouterr()
-    assert ("pay owes the scheduled times" in err) is says
+    assert ("the times that this adds to the pause of pay" in err) is says
     assert "owes" not in out

@@ -50,11 +50,11 @@ def list_periods(shell, *states):
 def test_a_pause_asks_about_its_times_and_resuming_settles_them(
     shell, target, monkeypatch, reply, verb
 ):
-    left = answer(monkeypatch, "what?", "o", reply)
+    left = answer(monkeypatch, "what?", "l", reply)
     assert "Every run of bill matters" in shell.run("jobs", "pause", "bill")
     wait_until(lambda: len(list_periods(shell, "check")) > 1, "two times pass")
     output = shell.run("jobs", "resume", "bill")
-    assert (output.count("The job was paused, and owes"), left) == (1, [])
+    assert (output.count("The job was paused for"), left) == (1, [])
     assert f"\n{verb} " in output
     # The server warns if a time has passed since its last sweep. Standard error is never wrapped.
     printed = [line for line in output.splitlines() if not line.startswith("warning: ")]

@@ -31,7 +31,8 @@ STEPS = """\
                                            Server Error (expected 2xx).
 
 2. purge  1 period
-   Sun 2024-03-31 03:00:00 CEST  not done  Its run gave up waiting for dump.
+   Sun 2024-03-31 03:00:00 CEST  not done  Its run gave up waiting for dump. No
+                                           call was made.
 """
 
 
@@ -225,18 +226,18 @@ def test_undone_work_is_shown_until_it_is_marked(shell, target):
     assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair: no work is undone\n"
 
 
-def test_deliveries_that_a_pause_dropped_run_only_if_selected(shell, target):
+def test_deliveries_that_a_pause_dropped_are_repaired(shell, target):
     shell.run("jobs", "create", "ship", "--on-demand", "--url", f"{target.url}/dump")
     url = re.search(r"http\S+", shell.run("jobs", "trigger-url", "ship", "--new"))[0]
     shell.run("jobs", "pause", "ship")
     for number in range(3):
         httpx.post(url, json={"number": number}).raise_for_status()
     assert "3 undone periods" in shell.run("jobs", "resume", "ship")
-    reported = shell.run("jobs", "repair", "ship", "--wait")
-    assert ("tocsin jobs repair ship --undone" in reported, target.calls()) == (True, [])
+    reported = shell.run("undone")
+    assert ("tocsin jobs repair ship\n" in reported, target.calls()) == (True, [])
     shell.run("jobs", "repair", "ship", "--wait", "--period", re.search(r" id (\S+)", reported)[1])
     assert len(target.calls()) == 1
-    shell.run("jobs", "repair", "ship", "--undone", "--wait")
+    shell.run("jobs", "repair", "ship", "--wait")
     assert (len(target.calls()), shell.run("undone")) == (3, "undone work: none\n")
 
 

@@ -40,4 +40,7 @@ def rerun_conversions(url):
     execute(url, "UPDATE tocsin_version SET version_num = '0047'")
     execute(url, "ALTER TABLE period_marks DROP COLUMN outputs")  # Later migrations add them.
     execute(url, "ALTER TABLE access_people DROP COLUMN limited_roles")
+    execute(url, "DROP INDEX undone_periods_latest")
+    execute(url, "ALTER TABLE undone_periods DROP COLUMN is_latest")
+    execute(url, "ALTER TABLE past_pauses DROP COLUMN is_bulk")
     assert databases.migrate(url)

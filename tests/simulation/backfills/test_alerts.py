@@ -1,6 +1,7 @@
 """A backfill has one incident of its own, and leaves what is said about its job true."""
 
 import asyncio
+import re
 
 import pytest
 
@@ -49,11 +50,9 @@ def test_the_repair_that_the_incident_advises_closes_it():
         await site.backfill()
         await asyncio.sleep(2 * ALERT_WITHIN)
         (problem,) = await site.problems()
-        assert (
-            "Repair button or `tocsin jobs repair load` repeats what failed." in problem["remedy"]
-        )
+        (since,) = re.findall(r"`tocsin jobs repair load --from (\S+)` repeats", problem["remedy"])
         site.fails = lambda call: False
-        await site.api("POST", "/jobs/load/repairs")
+        await site.api("POST", "/jobs/load/repairs", {"from": since})
         await asyncio.sleep(ALERT_WITHIN)
         assert (site.periods()[7:], site.events()) == ([NOONS[1]], ["opened", "closed"])
 

@@ -121,10 +121,18 @@ def test_other_skips_cause_no_warning(events):
 @pytest.mark.parametrize(
     ("fields", "reason", "warns"),
     [
-        pytest.param({}, "overlap", False, id="a poll"),
-        pytest.param({"target": DATED}, "overlap", True, id="a poll that sends its time"),
-        pytest.param({"target": DATED, "overlap": "skip"}, "overlap", False, id="on purpose"),
-        pytest.param({"schedule": {"cron": "*/10 * 0-8 * * *"}}, "queue_full", True, id="no poll"),
+        pytest.param({}, "overlap", set(), id="a poll"),
+        pytest.param({"overlap": "skip"}, "overlap", set(), id="on purpose"),
+        pytest.param(
+            {"target": DATED, "schedule": {"every": "10s"}},
+            "queue_full",
+            {"job", "undone"},
+            id="it sends its time",
+        ),
+        pytest.param({"target": DATED, "overlap": "skip"}, "overlap", {"undone"}, id="and skips"),
+        pytest.param(
+            {"schedule": {"cron": "*/10 * 0-8 * * *"}}, "queue_full", {"job"}, id="no poll"
+        ),
     ],
 )
 def test_a_job_that_outlasts_its_interval_warns_if_it_loses_work(fields, reason, warns):
@@ -132,7 +140,7 @@ def test_a_job_that_outlasts_its_interval_warns_if_it_loses_work(fields, reason,
         await Receiver(site).add_job("a", **fields)
         await sleep(11 * MINUTE)
         assert await count_skips(site, reason) >= 5
-        assert await alerted_components(site) == ({"job"} if warns else set())
+        assert await alerted_components(site) == warns
 
     simulate(story, poll_interval="1s", claim_horizon="2s")
 

@@ -132,7 +132,7 @@ async def test_a_failing_application_is_called_four_times_and_announced_once(wor
     await work.until(7 * MINUTE)
     assert (len(work.calls), await work.states(), len(work.inbox)) == (4, ["failed"], 1)
     assert 4.5 * MINUTE < work.calls[-1] < 6 * MINUTE
-    assert await work.undone() == []  # The next night makes up for it.
+    assert await work.undone() == ["not_done"]  # Until the next night makes up for it.
 
 
 @pytest.mark.slow(except_for=["proxy"])
@@ -263,12 +263,12 @@ async def test_a_failing_delivery_holds_up_no_other(work):
 
 
 @story
-async def test_a_trigger_after_a_repair_starts_the_retry_and_then_its_own_run(work):
+async def test_a_trigger_after_a_repair_starts_the_retry_instead_of_a_run(work):
     await work.save(NIGHTLY, fails(503, until=20))
     await work.until(25)
     await work.trigger()
     await work.until(28)
-    assert (work.calls[2:], await work.states()) == ([25, 25], ["succeeded"] * 2)
+    assert (work.calls[2:], await work.states()) == ([25], ["succeeded"])
 
 
 @pytest.mark.slow
@@ -281,7 +281,7 @@ async def test_triggers_during_a_deploy_use_no_attempt_and_move_no_retry(work):
     await work.until(6 * MINUTE)
     assert work.calls[2:7] == [15, 20, 25, 30, 35]
     assert 50 < work.calls[7] < 70
-    assert (await work.states(), work.inbox) == (["succeeded"] * 6, [])
+    assert (await work.states(), work.inbox) == (["succeeded"], [])
 
 
 @pytest.mark.slow

@@ -39,8 +39,8 @@ class Site(Namespace):
         body = {"from": rfc3339(at(first)), "to": rfc3339(at(last)), **options}
         return await self.act(f"/jobs/{job}/backfills", body)
 
-    async def repair(self, job):
-        return await self.act(f"/jobs/{job}/repairs")
+    async def repair(self, job, since=None):
+        return await self.act(f"/jobs/{job}/repairs", since and {"from": since})
 
     async def select(self, job, *times):
         return await self.act(

@@ -34,8 +34,8 @@ async def _pass_a_period(site, failed, following):
     await site.visit(failed, following)
 
 
-async def _repair(site):
-    assert not (await site.repair("load"))["remaining"]
+async def _repair(site, since=None):
+    assert not (await site.repair("load", since))["remaining"]
     await asyncio.sleep(3 * STEP)
 
 
@@ -212,7 +212,7 @@ async def test_a_period_keeps_its_start_if_windows_are_added_after_the_new_sched
     await site.edit("load", schedule={"cron": HOURLY})
     await site.edit("load", target=site.definition("load", query=WINDOW)["target"])
     site.received.clear()
-    await _repair(site)
+    await _repair(site, since="2027-01-01")  # The job was not tracked when it failed.
     assert _last_window(site, "load") == (NIGHTS[0], NIGHTS[1])
 
 

@@ -39,7 +39,7 @@ async def test_a_repair_runs_an_unscheduled_chain_with_overlap(site, overlap):
     for _ in range(3):
         await site.trigger("a")
     site.slow.add("b")
-    await site.repair("a")
+    await site.repair("a", since="2027-01-12")
     await asyncio.sleep(5 * STEP)
     for job in "abc":
         assert set((await site.states(job)).values()) == {"done"}, (job, await site.endings(job))

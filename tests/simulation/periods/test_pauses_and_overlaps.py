@@ -27,7 +27,7 @@ async def warnings(site):
 @story
 async def test_a_day_in_a_short_pause_is_owed_and_billed_once(site):
     await site.add_job("bill", NIGHTLY, **DATED)
-    await site.add_job("backup", NIGHTLY)
+    await site.add_job("backup", NIGHTLY, track="latest")
     for time, action in (("01:55", "pause"), ("02:10", "resume")):
         await site.go(f"01-12T{time}")
         for job in ("bill", "backup"):

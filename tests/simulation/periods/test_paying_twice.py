@@ -100,8 +100,9 @@ async def test_a_trigger_is_told_when_a_waiting_run_will_call(site, waits_for):
         await site.post("/pools/bank/pause")
     site.unreachable.add("pay")
     await site.visit("01-12T01:00")
-    when = "again by 2027-01-12T01:20" if waits_for == "retry" else "when the pool bank has room"
-    assert when in await ask(site, *TRIGGER)
+    when = "which starts now" if waits_for == "retry" else "when the pool bank has room"
+    question = await ask(site, *TRIGGER)  # A trigger that stands for the retry repeats nothing.
+    assert question is None if waits_for == "retry" else when in question
     assert await ask(site, "POST", "/jobs/pay/trigger", {"body": {"customer": 7}}) is None
     await site.trigger("pay")
     assert when in site.warning

@@ -107,6 +107,11 @@ async def test_refuse_repeat_protects_an_untracked_job_that_waits_for_its_retry(
     await site.add_job("pay", NIGHTLY, retry={"max_attempts": 2, "initial": "20m", "max": "20m"})
     site.failures["pay"] = 1
     await site.visit(DUE)
+    assert await ask(site, *TRIGGER) is None
+    await asyncio.sleep(25 * 60)
+    assert site.successes("pay") == [DUE]
+    site.failures["pay"] = 1
+    await site.act(f"/executions/{(await site.executions())[0]['id']}/retry")
     assert "will call again" in await ask(site, *TRIGGER)
 
 

@@ -47,7 +47,7 @@ async def test_a_join_waits_for_both_branches_of_an_earlier_date(site):
     (waiting,) = [run for run in await site.executions("join") if not run["finished_at"]]
     met = {parent["name"]: parent["met"] for parent in waiting["parents"]}
     assert met == {"left": True, "right": False}
-    await site.repair("root")
+    await site.repair("root", since="2027-01-03")
     assert site.successes("join") == ["01-12T00:00", "01-03T00:00"]
 
 
@@ -100,5 +100,5 @@ async def test_a_failed_inherited_period_of_an_old_date_alerts_and_recovers(site
     site.failures["b"] = 1
     await site.trigger("a", "2027-01-03")
     assert await site.down() == {"b": "failed"}
-    await site.repair("a")
+    await site.repair("a", since="2027-01-03")
     assert await site.down() == {}

@@ -10,6 +10,7 @@ from tests.support import build
 from tests.support.store.operations import record_commits
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import DAY, HOUR, format_instant
+from tocsin.domain.periods.latest_time import LATEST_TIME_FORMAT
 
 UNDONE = "/api/v1/undone"
 HOURLY = {"schedule": {"every": "1h"}, "retry": {"max_attempts": 1}, "track": "every"}
@@ -124,3 +125,21 @@ async def test_a_mark_ends_a_waiting_run_and_is_audited_once(api):
     )
     assert done.json()["starts"] == [claim.job.name for claim in await api.claim()] == ["pay"]
     assert await count(api) == (0, 0)
+
+
+async def test_an_untracked_job_lists_its_latest_time_once_all_nodes_can_remove_it(api):
+    await api.create(**HOURLY | {"track": None})
+    is_upgraded = await api.store.read_periods(
+        lambda reader: reader.has_format(LATEST_TIME_FORMAT), now=api.clock.now
+    )
+    await run(api, 2)
+    assert await count(api) == (is_upgraded, 0)
+    await api.store.raise_format(api.clock.now)
+    await api.store.review_undone(now=api.clock.now)
+    assert await count(api) == (is_upgraded, 0)
+    await run(api)
+    (entry,) = (await api.get(UNDONE))["items"]
+    assert entry["period"]["fire_time"] == format_instant(api.clock.now)
+    await run(api, ok=True)
+    assert await count(api) == (0, 0)
+    assert await sql(api.store, "SELECT * FROM retained_periods") == []

@@ -34,7 +34,7 @@ async def repair(store, jobs, selected, accepts=True):
     await drive.add(store, *jobs, after=LATER)
     entries = [Entry(member, selected) for member in jobs]
     return await store.read_periods(
-        lambda reader: plan_repair(reader, jobs[0], (NOW, LATER), lambda *_: accepts, entries),
+        lambda reader: plan_repair(reader, jobs[0], lambda *_: accepts, selected=entries),
         now=LATER,
     )
 

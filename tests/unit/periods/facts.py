@@ -296,6 +296,10 @@ class Facts(PeriodReader):
         manual = (run for run in self._records[job.id].runs if run.trigger is TriggerKind.MANUAL)
         return [run for run in manual if first <= run.fire_time <= last]
 
+    def list_successes(self, job, first):
+        own = self._records[job.id].runs
+        return [run for run in own if run.state is State.SUCCEEDED and run.fire_time >= first]
+
     def load_inputs(self, run):
         return run
 

@@ -35,7 +35,7 @@ def waits(*needs):
     [
         ([], {"marks": marked("done")}, "ada marked it as done."),
         ([], {"marks": marked("skipped", note="holiday")}, "ada marked it as skipped: holiday"),
-        ([], {"evidence": OWED}, "The job was paused at this time, and the run is owed."),
+        ([], {"evidence": OWED}, "The job was paused at this time. No call was made."),
         ([], {"evidence": OWED, "marks": marked("restored")}, "Tocsin was restored from a backup"),
         ([ran("skipped")], {"marks": marked("moved", at=T - 1)}, "Tocsin held back this run"),
         ([ran("overlap", finished_at=C)], {}, "Tocsin was down or too late"),

@@ -127,6 +127,7 @@ def without_full_reads(lines: list[str]) -> list[str]:
                 "executions_owned",
                 "executions_queued",
                 "health_failing",
+                "undone_periods_latest",
                 "pool_entries_queue",
                 "job_parents_children",
                 "job_parents_stale",

@@ -154,7 +154,7 @@ class RemainingPeriodOut(PeriodOfJobOut, NamesParents):
 class RepairChoiceOut(PeriodOfJobOut):
     """A period that can be selected for a repair."""
 
-    preselected: Annotated[bool, Field(description="False if it needs a check first.")]
+    preselected: Annotated[bool, Field(description="Whether a repair without a selection runs it.")]
 
 
 class RepairOut(TypedDict):

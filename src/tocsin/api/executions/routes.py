@@ -102,6 +102,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{_JOB}/trigger",
         status_code=202,
         summary="Run a job now",
+        description="If a scheduled job's run waits for its retry, a trigger without a date, "
+        "parameters, body or runners returns that run, and creates none.",
         responses=response_docs(
             202, ExecutionOut, "The new execution", 404, 409, 507, headers=REPLAYED
         ),
@@ -260,9 +262,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(
         f"{PREFIX}/{{ref}}/retry",
         status_code=202,
-        summary="Retry a finished execution as a new one",
-        description="A retry of the same period that is unfinished is returned instead. A skipped "
-        "range gets a retry for each of its runs: the response is the first, with `retries`.",
+        summary="Retry an execution",
+        description="A finished execution is repeated as a new one, and a retry of the same period "
+        "that is unfinished is returned instead. A skipped range gets a retry for each of its "
+        "runs: the response is the first, with `retries`. An execution that waits for its next "
+        "attempt makes it now, and is returned itself.",
         responses=response_docs(
             202, ExecutionOut, "The new execution", 404, 409, 507, headers=REPLAYED
         ),

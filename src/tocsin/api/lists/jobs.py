@@ -29,7 +29,7 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.pauses import read_owed, read_pause_end
 from tocsin.services.common.validation import validate_input
 from tocsin.services.lists.jobs import JobList
-from tocsin.services.lists.outcomes import Changed, Outcomes
+from tocsin.services.lists.outcomes import Changed, Outcomes, PauseNote
 from tocsin.store.port import JobView
 
 _EXAMPLE = {"jobs": ["nightly-report", "weekly-report"]}
@@ -53,9 +53,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             dry_run=dry_run,
         )
 
-    async def respond(request: Request, outcomes: Outcomes[JobView]) -> Response:
+    async def respond(
+        request: Request, outcomes: Outcomes[JobView], pauses: Mapping[str, PauseNote] | None = None
+    ) -> Response:
         jobs = await render_jobs(context, request, list_subjects(outcomes), with_health=False)
-        items = list(render_entries(outcomes, "job", jobs))
+        items = list(render_entries(outcomes, "job", jobs, pauses or {}))
         return await concealed_response(context, request, {"items": items})
 
     @app.post(
@@ -70,8 +72,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read(request, JobListPauseIn)
         until = read_pause_end(fields.get("until"), context.now())
         jobs = select(request, fields, dry_run=dry_run)
-        owed = read_owed(fields.get("times"))
-        return await respond(request, await jobs.pause(until=until, owed=owed))
+        owed, is_bulk = read_owed(fields.get("times")), fields.get("bulk", True)
+        return await respond(request, await jobs.pause(until=until, owed=owed, is_bulk=is_bulk))
 
     @app.post(
         f"{PREFIX}:resume",
@@ -83,7 +85,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.RESUME)
     async def resume_jobs(request: Request, *, dry_run: Preview = False) -> Response:
         jobs = select(request, await read(request, JobListIn), dry_run=dry_run)
-        return await respond(request, await jobs.resume())
+        pauses = await jobs.list_pauses() if dry_run else None
+        return await respond(request, await jobs.resume(), pauses)
 
     @app.post(
         f"{PREFIX}:update",

@@ -1,5 +1,7 @@
 """Routes that pause, resume or delete a list of monitors."""
 
+from collections.abc import Mapping
+
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
@@ -22,7 +24,7 @@ from tocsin.domain.access.permissions import Action
 from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.validation import validate_input
 from tocsin.services.lists.monitors import MonitorList
-from tocsin.services.lists.outcomes import Outcomes
+from tocsin.services.lists.outcomes import Outcomes, PauseNote
 from tocsin.store.port.monitors import MonitorWithState
 
 _EXAMPLE = {"monitors": ["nightly-backup", "weekly-backup"]}
@@ -47,9 +49,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             dry_run=dry_run,
         )
 
-    async def respond(request: Request, outcomes: Outcomes[MonitorWithState]) -> Response:
+    async def respond(
+        request: Request,
+        outcomes: Outcomes[MonitorWithState],
+        pauses: Mapping[str, PauseNote] | None = None,
+    ) -> Response:
         monitors = await render_monitors(context, request, list_subjects(outcomes))
-        return json_response({"items": list(render_entries(outcomes, "monitor", monitors))})
+        items = list(render_entries(outcomes, "monitor", monitors, pauses or {}))
+        return json_response({"items": items})
 
     @app.post(
         f"{PREFIX}:pause",
@@ -63,7 +70,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read(request, MonitorListPauseIn)
         until = read_pause_end(fields.get("until"), context.now())
         monitors = select(request, fields, dry_run=dry_run, note=fields.get("note"))
-        return await respond(request, await monitors.pause(until=until))
+        outcomes = await monitors.pause(until=until, is_bulk=fields.get("bulk", True))
+        return await respond(request, outcomes)
 
     @app.post(
         f"{PREFIX}:resume",
@@ -75,7 +83,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.RESUME)
     async def resume_monitors(request: Request, *, dry_run: Preview = False) -> Response:
         monitors = select(request, await read(request, MonitorListIn), dry_run=dry_run)
-        return await respond(request, await monitors.resume())
+        pauses = await monitors.list_pauses() if dry_run else None
+        return await respond(request, await monitors.resume(), pauses)
 
     @app.post(
         f"{PREFIX}:delete",

@@ -1,23 +1,27 @@
 """What the routes for lists of jobs and of monitors have in common."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Annotated, Any, TypeAlias
 
 import orjson
 from fastapi import Query
 
 from tocsin.api.http.error_responses import ErrorBudget, error_response
-from tocsin.services.lists.outcomes import Changed, Outcomes
+from tocsin.domain.instant import format_instant
+from tocsin.services.lists.outcomes import Changed, Outcomes, PauseNote
 
 INDEPENDENT = (
     "Each is changed as by a request of its own, and one that is refused does not affect the "
     "others. The response is 200, with a result for each. It counts as one write, and is safe to "
     "repeat."
 )
-PAUSE = f"Without `force`, those that are paused already stay as they are. {INDEPENDENT}"
+PAUSE = (
+    "Without `force`, those that are paused already stay as they are, except that a pause which "
+    f"would end before `until` is extended. {INDEPENDENT}"
+)
 RESUME = (
-    "Without `force`, those that an import, a file or a rule has paused are refused with "
-    f"`needs_force`. {INDEPENDENT}"
+    "Without `force`, those whose pause no bulk pause began are refused with `needs_force`, as "
+    f"are those that an import, a file or a rule has paused. {INDEPENDENT}"
 )
 
 Preview: TypeAlias = Annotated[
@@ -31,16 +35,22 @@ def list_subjects[T](outcomes: Outcomes[T]) -> list[T]:
 
 
 def render_entries(
-    outcomes: Outcomes[Any], field: str, rendered: Sequence[object]
+    outcomes: Outcomes[Any],
+    field: str,
+    rendered: Sequence[object],
+    pauses: Mapping[str, PauseNote],
 ) -> Iterator[dict[str, Any]]:
     """Render each outcome; ``rendered`` has the JSON of ``list_subjects``, for ``field``."""
     subjects, budget = iter(rendered), ErrorBudget()
     for ref, outcome in outcomes.items():
+        named: dict[str, Any] = {"ref": ref}
+        if pause := pauses.get(ref):
+            named["pause"] = {"since": format_instant(pause.since), "note": pause.note}
         if isinstance(outcome, Changed):
             entry = {"changed": outcome.is_changed, "warnings": list(outcome.warnings)}
             owed = {"owes_times": True} if outcome.owes_times else {}
-            yield {"ref": ref, "status": 200, **entry, **owed, field: next(subjects)}
+            yield {**named, "status": 200, **entry, **owed, field: next(subjects)}
         else:
             response = error_response(budget.shorten(outcome))
             problem = orjson.loads(response.body)
-            yield {"ref": ref, "status": response.status_code, "problem": problem}
+            yield {**named, "status": response.status_code, "problem": problem}

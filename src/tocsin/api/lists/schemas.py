@@ -5,7 +5,7 @@ from typing import Annotated, Any, Required, TypeAlias
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.api.http.schemas import Problem
+from tocsin.api.http.schemas import Instant, Problem
 from tocsin.api.jobs.schemas import JobOut
 from tocsin.api.monitors.schemas import MonitorOut
 from tocsin.services.common.notes import Note
@@ -20,6 +20,11 @@ _Refs: TypeAlias = Annotated[
 ]
 _Force: TypeAlias = Annotated[
     bool, Field(description="Treat each as a request for it alone would, and leave none out.")
+]
+
+_Bulk: TypeAlias = Annotated[
+    bool,
+    Field(description="Whether it is a bulk pause, which a bulk resume ends. By default it is."),
 ]
 
 
@@ -37,6 +42,7 @@ class JobListPauseIn(JobListIn, total=False):
     until: PauseEnd
     times: PausedTimes
     note: Note
+    bulk: _Bulk
 
 
 @with_config(STRICT)
@@ -62,6 +68,14 @@ class MonitorListPauseIn(MonitorListIn, total=False):
 
     until: PauseEnd
     note: Note
+    bulk: _Bulk
+
+
+class ListedPauseOut(TypedDict):
+    """A pause that is in effect."""
+
+    since: Instant
+    note: str | None
 
 
 class _EntryOut(TypedDict, total=False):
@@ -69,6 +83,7 @@ class _EntryOut(TypedDict, total=False):
     status: Required[Annotated[int, Field(description="HTTP status for this entry.")]]
     changed: Annotated[bool, Field(description="False if it was in that state already.")]
     warnings: list[str]
+    pause: Annotated[ListedPauseOut, Field(description="Only in the dry run of a resume.")]
     problem: Annotated[
         Problem, Field(description="Why it is left as it is. `force` overrides `needs_force`.")
     ]

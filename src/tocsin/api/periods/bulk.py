@@ -44,6 +44,9 @@ class SettledJobOut(TypedDict):
     job_name: str
     periods: int
     check: Annotated[int, Field(description="How many of them had the status `check`.")]
+    backfill_id: Annotated[
+        str | None, Field(description="The backfill that repairs them, if one was started.")
+    ]
 
 
 class LeftOutJobOut(NamesParents):
@@ -78,6 +81,7 @@ def _batch_json(batch: Batch) -> WorkBatchOut:
                 "job_name": job.name,
                 "periods": len(periods),
                 "check": sum(period.status is Status.CHECK for period in periods),
+                "backfill_id": batch.backfills.get(job.id),
             }
             for job, periods in batch.taken
         ],

@@ -91,7 +91,7 @@ class JobPeriodOut(NamesParents):
     status: Annotated[Status, Field(description="What `state` and `reason` mean for a person.")]
     mark: PeriodMarkOut | None
     owed: NotRequired[
-        Annotated[bool, Field(description="Present if a pause left it owed, and no call did it.")]
+        Annotated[bool, Field(description="Present if it fell into a pause, and is to be decided.")]
     ]
     former_timezone: NotRequired[
         Annotated[str, Field(description="The zone of its date, if the job has another one now.")]
@@ -130,7 +130,7 @@ class WorkSummaryOut(TypedDict):
     track: Annotated[Track, Field(description="The job's `track`, or else `default_track`.")]
     default_track: Annotated[Track, Field(description="What the rest of its definition implies.")]
     tracks_schedule: Annotated[
-        bool, Field(description="Whether it lists scheduled times, and so owes those in a pause.")
+        bool, Field(description="Whether it lists each scheduled time, also those in a pause.")
     ]
     latest: JobPeriodOut | None
     lacks_parent: Annotated[bool, Field(description="Whether that needs a repair of a parent.")]

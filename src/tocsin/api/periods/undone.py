@@ -31,7 +31,7 @@ class UndoneFilter(BaseModel):
 
     job: Annotated[str | None, Field(max_length=100, description="A job's id or name.")] = None
     ranges: Annotated[
-        bool, Field(description="Give the times that are owed from one pause as one item.")
+        bool, Field(description="Give the listed times of one pause as one item.")
     ] = False
     limit: Limit = 50
     cursor: CursorText = None

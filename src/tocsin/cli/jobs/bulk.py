@@ -5,7 +5,7 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated, TypeAlias
+from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 from rich.padding import Padding
@@ -71,6 +71,8 @@ class BulkAction:
     preview: str
     question: str
     result: str
+    finish: Callable[[Client, dict[str, Any], bool], bool] | None = None
+    """Waits for a result, prints its end unless it is to be JSON, and says if that is a success."""
 
 
 def settle_many(
@@ -85,6 +87,8 @@ def settle_many(
         if dry_run or not total:
             if as_json:
                 print_json(preview)
+            if action.finish and not action.finish(client, preview, as_json):
+                raise typer.Exit(int(ExitCode.FAILED))
             return
         if not yes and (as_json or not is_interactive()):
             raise usage_error("--yes: is required to change many jobs without a question")
@@ -96,18 +100,21 @@ def settle_many(
         except KeyboardInterrupt, CommandFailed:
             print_note("stopped before the end; the same command continues with the rest")
             raise
-    is_short = _count(result["left_out"]) > _count(preview["left_out"])
+        is_short = _count(result["left_out"]) > _count(preview["left_out"])
+        if is_short and not as_json:
+            _print_summary(action.result, result)
+        elif not as_json:
+            print_line(action.result.format(_describe(result["items"])))
+        has_failed = action.finish and not action.finish(client, result, as_json)
     if as_json:
         print_json(result)
-    elif is_short:
-        _print_summary(action.result, result)
-    else:
-        print_line(action.result.format(_describe(result["items"])))
-    if is_short and _count(result["items"]) < total:
+    if has_failed or (is_short and _count(result["items"]) < total):
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _send_batches(client: Client, path: str, body: Item, describe: Callable[[int], str]) -> Item:
+def _send_batches(
+    client: Client, path: str, body: Item, describe: Callable[[int], str]
+) -> dict[str, Any]:
     """Return the sum of all batches of a request, and show the progress on standard error."""
     result: Item = {"items": [], "left_out": [], "starts": []}
     cursor, count, is_terminal = None, 0, error_console().is_terminal

@@ -77,19 +77,23 @@ def print_entries(entries: Iterable[Item]) -> None:
         print_periods(periods, load_zone(own[0]["timezone"]), indent=3, with_ids=True)
 
 
+def format_command(command: str) -> str:
+    """Complete a command of ``tocsin jobs``, so that it can be copied."""
+    namespace = get_identity_option("namespace")
+    return f"tocsin jobs {command}" + (f" --namespace {namespace}" if namespace else "")
+
+
 def print_remedies(entries: Sequence[Item]) -> None:
     """Print the commands that settle listed periods."""
     names = {entry["job_name"] for entry in entries}
     job = min(names) if len(names) == 1 else "JOB"
-    namespace = get_identity_option("namespace")
-    option = f" --namespace {namespace}" if namespace else ""
 
     def suggest(purpose: str, command: str) -> None:
-        print_line(f"{purpose:<31}tocsin jobs {command}{option}")
+        print_line(f"{purpose:<31}{format_command(command)}")
 
     print_line("")
     if any(entry["period"]["status"] == "not_done" for entry in entries):
-        suggest("To run all that are not done:", f"repair {job} --undone")
+        suggest("To run all that are not done:", f"repair {job}")
     if any("range" in entry for entry in entries):
         suggest("To run a range:", f"repair {job} --period DATE..DATE")
     suggest("To run one:", f"repair {job} --period DATE|ID")

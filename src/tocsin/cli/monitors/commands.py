@@ -186,6 +186,7 @@ def pause(
             "pause",
             monitors,
             tag,
+            fields=body,
             force=force,
             dry_run=dry_run,
             yes=yes,
@@ -205,7 +206,10 @@ def resume(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Resume paused monitors. The next report or deadline sets their health."""
+    """Resume paused monitors. The next report or deadline sets their health.
+
+    --tag resumes only the monitors that were paused by tag, or in another bulk pause.
+    """
     with connect(server) as client:
         change = ListChange.select(
             client,

@@ -10,10 +10,19 @@ from typing import TYPE_CHECKING, Annotated, Any, NoReturn, Self, TypeAlias
 import typer
 
 from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
-from tocsin.cli.display.output import Item, error_console, print_json, print_line, print_note
+from tocsin.cli.common.times import format_time_span, now_ms
+from tocsin.cli.display.output import (
+    Item,
+    error_console,
+    print_json,
+    print_line,
+    print_note,
+    single_line,
+)
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.operations import confirm_deletion, run_for_each_resource
 from tocsin.cli.remote.short_ids import is_short_id
+from tocsin.domain.instant import parse_instant
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -62,12 +71,16 @@ class ListChange:
         refs: Sequence[str] | None,
         tags: Sequence[str] | None,
         *,
+        fields: Mapping[str, Any] | None = None,
         force: bool = False,
         dry_run: bool = False,
         yes: bool = False,
         as_json: bool = False,
     ) -> Self:
-        """Take the given names, or else show what has the tags and ask for confirmation."""
+        """Take the given names, or else show what has the tags and ask for confirmation.
+
+        ``fields`` are those of the request, if they decide what is left out.
+        """
         noun = collection.removesuffix("s")
         if bool(refs) == bool(tags):
             raise usage_error(f"give either a {noun.upper()}, or --tag to select by tag")
@@ -79,9 +92,10 @@ class ListChange:
             return change
         change = replace(change, force=force, is_by_tag=True)._with_tagged(tags)
         tagged = len(change.names)
-        if action != "update":  # What an update does shows only when it is made.
-            change = change._without_left_out()
-        listed = change._describe(" and ".join(tags), tagged)
+        # What an update does shows only when it is made.
+        expected = {} if action == "update" else change.send(fields or {}, dry_run=True)
+        change = change._without_left_out(expected)
+        listed = change._describe(" and ".join(tags), tagged, expected)
         if dry_run:
             change._show_dry_run(listed, as_json=as_json)
         change._confirm(listed, yes=yes)
@@ -99,39 +113,50 @@ class ListChange:
             print_note(f"left out: {len(tagged) - len(names):,} completed or cancelled")
         return replace(self, names=names)
 
-    def _without_left_out(self) -> Self:
+    def _without_left_out(self, expected: Mapping[str, Item]) -> Self:
         """Drop what the server would leave as it is, and say why."""
         left, by_reason, can_force = set[str](), defaultdict(list), False
         repeats_pause = self.force and self.action == "pause"
-        for ref, entry in self.send({}, dry_run=True).items():
+        for ref, entry in expected.items():
             problem = entry.get("problem", {})
             needs_force = problem.get("code") == "needs_force"
             if needs_force or not (entry.get("changed", True) or repeats_pause):
                 reason = problem.get("detail") or _AS_WANTED[self.action]
-                by_reason[reason].append(self.names[ref])
+                by_reason[reason].append(ref)
                 can_force |= needs_force
                 left.add(ref)
-        for reason, names in by_reason.items():
-            print_note(_list_names(f"left out ({reason})", names))
+        for reason, refs in by_reason.items():
+            print_note(self._list(f"left out ({reason})", refs, expected))
         if can_force:
             print_note("--force includes those that are left out for safety")
         return replace(self, names={ref: self.names[ref] for ref in self.names if ref not in left})
 
-    def _describe(self, tags: str, tagged: int) -> str:
+    def _describe(self, tags: str, tagged: int, expected: Mapping[str, Item]) -> str:
         if not self.names:
             print_note(f"nothing to {self.action}")
             raise typer.Exit
         heading = f"{self._count(tagged)} {'has' if tagged == 1 else 'have'} {tags}"
         if len(self.names) < tagged:
             heading = f"{len(self.names):,} of the {self._count(tagged)} that have {tags}"
-        return _list_names(heading, self.names.values())
+        return self._list(heading, self.names, expected)
+
+    def _list(self, heading: str, refs: Iterable[str], expected: Mapping[str, Item]) -> str:
+        """List names after a heading, or else below it by the age and note of their pauses."""
+        by_pause, now = defaultdict[str, list[str]](list), now_ms()
+        for ref in refs:
+            pause = expected.get(ref, {}).get("pause")
+            by_pause[_describe_pause(pause, now) if pause else ""].append(self.names[ref])
+        lines = [_list_names(heading, by_pause.pop("", ()))]
+        lines += (_list_names(pause, names, indent="  ") for pause, names in by_pause.items())
+        return "\n".join(lines)
 
     def _show_dry_run(self, listed: str, *, as_json: bool) -> NoReturn:
         if as_json:
             for key, name in self.names.items():
                 print_json({"id": key, "name": name})
         else:
-            print_line(f"{listed} (nothing was changed: --dry-run)")
+            separator = "\n" if self.action == "resume" else " "
+            print_line(f"{listed}{separator}(nothing was changed: --dry-run)")
         raise typer.Exit
 
     def _confirm(self, listed: str, *, yes: bool) -> None:
@@ -149,7 +174,9 @@ class ListChange:
         from tocsin.client._sync.lists import send_list  # Slow to import.
 
         def send_refs(some: Iterable[str]) -> dict[str, Item]:
-            body = fields if self.action == "update" else {**fields, "force": self.force}
+            body = {**fields} if self.action == "update" else {**fields, "force": self.force}
+            if self.action == "pause":
+                body["bulk"] = self.is_by_tag
             client, collection = self.client, self.collection
             return dict(send_list(client, collection, self.action, some, body, dry_run=dry_run))
 
@@ -189,11 +216,17 @@ class ListChange:
         return f"{number:,} {self.collection.removesuffix('s' if number == 1 else '')}"
 
 
-def _list_names(heading: str, names: Iterable[str]) -> str:
+def _describe_pause(pause: Item, now: int) -> str:
+    age = f"paused {format_time_span(now - parse_instant(pause['since']))} ago"
+    return f'{age}, "{single_line(pause["note"])}"' if pause["note"] else age
+
+
+def _list_names(heading: str, names: Iterable[str], indent: str = "") -> str:
     return textwrap.fill(
         f"{heading}: {', '.join(names)}",
         error_console().width,
-        subsequent_indent="  ",
+        initial_indent=indent,
+        subsequent_indent=f"{indent}  ",
         break_long_words=False,
         break_on_hyphens=False,
     )

@@ -72,10 +72,11 @@ class AsyncPeriods:
 
 
 class AsyncRepairs:
-    """Operations on repairs, which run the open periods of a job and its descendants.
+    """Operations on repairs, which run the work that a job and its descendants have not done.
 
-    The optional range is read like that of a backfill. ``periods`` selects exactly what runs
-    instead, even if that needs a check.
+    ``repeat_uncertain`` adds the undone work that needs a check. With a range, which is read like
+    that of a backfill, a repair runs the failed periods in it. ``periods`` selects exactly what
+    runs instead, even if that needs a check.
     """
 
     def __init__(self, transport: AsyncTransport) -> None:
@@ -89,9 +90,11 @@ class AsyncRepairs:
         end: Bound | None = None,
         *,
         periods: Selection | None = None,
+        repeat_uncertain: bool = False,
     ) -> Repair:
         """Return what a repair would run and leave, and change nothing."""
-        path, body = _path("jobs", job, "repairs") + ":preview", _request(start, end, periods)
+        path = _path("jobs", job, "repairs") + ":preview"
+        body = _request(start, end, periods, repeat_uncertain)
         return Repair.of(await self._transport.call("POST", path, body=body))
 
     async def start(
@@ -101,9 +104,10 @@ class AsyncRepairs:
         end: Bound | None = None,
         *,
         periods: Selection | None = None,
+        repeat_uncertain: bool = False,
     ) -> Repair:
         """Start a repair; raise ``Conflict`` if one of its jobs has a running backfill."""
-        path, body = _path("jobs", job, "repairs"), _request(start, end, periods)
+        path, body = _path("jobs", job, "repairs"), _request(start, end, periods, repeat_uncertain)
         return Repair.of(await self._transport.call("POST", path, body=body, once=True))
 
     async def wait(self, repair: Repair, *, timeout: float | None = None) -> Sequence[Backfill]:
@@ -121,16 +125,19 @@ class AsyncRepairs:
         return ended
 
 
-def _request(start: Bound | None, end: Bound | None, periods: Selection | None) -> object:
+def _request(
+    start: Bound | None, end: Bound | None, periods: Selection | None, repeat_uncertain: bool
+) -> object:
+    body = {**format_range(start, end), **({"repeat_uncertain": True} if repeat_uncertain else {})}
     if periods is None:
-        return format_range(start, end)
+        return body
     selected = [
         {"job": item.job_id, "period": item.period.id}
         if isinstance(item, Entry)
         else {"period": _name_period(item)}
         for item in ([periods] if isinstance(periods, str) else periods)
     ]
-    return {**format_range(start, end), "periods": selected}
+    return {**body, "periods": selected}
 
 
 def _name_period(period: Period | Bound) -> object:

@@ -117,6 +117,8 @@ class AttentionItem(Value, frozen=True, kw_only=True):
     """The same, if the silence is a recurring one."""
     is_excused: bool = False
     """Whether it leaves the headline green: an unannounced lost call, or a source at rest."""
+    is_quiet: bool = False
+    """Whether no message tells of it: an untracked job's latest time, unless a pause stopped it."""
     muted: bool = False
     channels: tuple[str, ...] = ()
     """The channels to which it is routed; empty for a failing channel."""
@@ -286,7 +288,13 @@ def _name(subject: Subject) -> Named:
 
 
 def undone_item(
-    job: Job, count: int, listed: tuple[Millis, Millis], policy: AlertPolicy, now: Millis
+    job: Job,
+    count: int,
+    listed: tuple[Millis, Millis],
+    policy: AlertPolicy,
+    now: Millis,
+    *,
+    is_quiet: bool = False,
 ) -> AttentionItem:
     """Build the item of a job's undone work, which is routed like a warning about the job.
 
@@ -305,6 +313,7 @@ def undone_item(
         since=listed[0],
         timezone=own_timezone(job.spec.schedule),
         changed_at=listed[1],
+        is_quiet=is_quiet,
         silenced_until=alert.silenced_until,
         muted=alert.muted,
         channels=alert.channels,

@@ -4,11 +4,13 @@ from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.doubts import has_other_run
+from tocsin.domain.periods.latest_time import is_being_replaced
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import DoubtKind, Period, Status
 
 IN_PROGRESS = "A run is in progress, or waits to start."
 NEEDS_CHECK = "The state is Check, so the work may be done."
+BEING_REPLACED = "A later run is under way, and makes up for it."
 _BEING_REPAIRED = "A repair is already under way."
 _REPAIR_MAY_HAVE_WORKED = "An earlier repair may have done the work. Check it, and repair it alone."
 _OTHER_RUN_MAY_HAVE_WORKED = "Another run may have done the work. Check it, and repair it alone."
@@ -26,6 +28,8 @@ def find_objection(
         return _BEING_REPAIRED
     if not period.is_undone:
         return IN_PROGRESS
+    if is_being_replaced(reader, job, period):
+        return BEING_REPLACED
     if period.status is not Status.CHECK:
         return None
     if known := find_known_objection(period):

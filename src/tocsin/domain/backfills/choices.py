@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.latest_time import is_being_replaced, is_latest_missing
 from tocsin.domain.periods.parents import NeedStatus, check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period, Status
@@ -16,15 +17,32 @@ class Choice(NamedTuple):
     entry: Entry
     is_listed: bool
     is_preselected: bool
+    is_missing: bool = True
+    """False for an unlisted period that no run may be needed for. See ``is_latest_missing``."""
 
 
-def list_choices(reader: PeriodReader, chain: Sequence[Job], left: Sequence[Entry]) -> list[Choice]:
-    """Offer each job's entries and latest period, and the periods of ancestors that are ``left``.
+def list_choices(reader: PeriodReader, chain: Sequence[Job]) -> list[Choice]:
+    """Offer each job's entries and latest period, and preselect the work that is not done."""
+    choices = []
+    for job in chain:
+        listed, latest = set(reader.list_entries(job)), find_latest_period(reader, job)
+        keys = listed | {latest.key} if latest else listed
+        for period in reader.load_periods(job, sorted(keys)).values():
+            if period.is_undone or lacks_parent(reader, job, period):
+                is_listed = period.key in listed
+                is_missing = is_listed or is_latest_missing(reader, job, period)
+                is_certain = period.status is not Status.CHECK
+                is_wanted = is_missing and is_certain and not is_being_replaced(reader, job, period)
+                choices.append(Choice(Entry(job, period), is_listed, is_wanted, is_missing))
+    return choices
 
-    Those that need a check are not preselected.
-    """
+
+def offer_ancestors(
+    reader: PeriodReader, chain: Sequence[Job], left: Sequence[Entry]
+) -> list[Choice]:
+    """Offer the periods of ancestors that a repair has ``left``, because they need a check."""
     members = {job.id for job in chain}
-    choices = [
+    return [
         Choice(
             entry,
             is_listed=entry.period.key in reader.list_entries(entry.job),
@@ -33,14 +51,6 @@ def list_choices(reader: PeriodReader, chain: Sequence[Job], left: Sequence[Entr
         for entry in left
         if entry.job.id not in members and entry.period.status is Status.CHECK
     ]
-    for job in chain:
-        listed = set(reader.list_entries(job))
-        latest = [period.key for period in [find_latest_period(reader, job)] if period]
-        for period in reader.load_periods(job, sorted({*listed, *latest})).values():
-            if period.is_undone or lacks_parent(reader, job, period):
-                is_certain = period.status is not Status.CHECK
-                choices.append(Choice(Entry(job, period), period.key in listed, is_certain))
-    return choices
 
 
 def lacks_parent(reader: PeriodReader, job: Job, period: Period) -> bool:

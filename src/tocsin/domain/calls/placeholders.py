@@ -15,13 +15,15 @@ from urllib.parse import quote
 from tocsin.domain.json_text import json_text
 from tocsin.domain.value import Json
 
+TIME_NAMES = ("fire_time", "fire_time_ms", "fire_time_s")
+
 DATE_NAMES = ("fire_date", "period_date")
 """Each may be followed by an offset in days, as in ``fire_date-1``."""
 
 SINCE_NAMES = ("since", "since_ms", "since_s")
 
 NAMES = (
-    *("fire_time", "fire_time_ms", "fire_time_s", *DATE_NAMES, *SINCE_NAMES),
+    *(*TIME_NAMES, *DATE_NAMES, *SINCE_NAMES),
     *("period_key", "execution_id", "job_id", "job_name", "attempt"),
 )
 """All placeholder names, except secrets and parameters."""

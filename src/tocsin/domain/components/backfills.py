@@ -47,9 +47,11 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         )
     else:
         rest = ", and another backfill runs the rest" if backfill.remaining else ""
+        since = format_local_time(backfill.first, backfill.timezone).partition("T")[0]
         remedy = (
             "The job's page shows its progress, and lets you give it up. Once it has ended, "
-            f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}."
+            f"its Repair button or `tocsin jobs repair {job.name} --from {since}` repeats what "
+            f"failed{rest}."
         )
     problem = BACKFILL_FAILING.problem(
         job.name, namespace=job.namespace, cause=". ".join(causes), remedy=remedy

@@ -50,7 +50,7 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
 
 
 def _format_repair(job: Job, periods: Sequence[Period]) -> str:
-    """Return the command that repairs periods. A plain repair takes only those that have failed."""
+    """Return the command that repairs these periods."""
     if all(period.key.is_regular and period.is_repaired_by_range for period in periods):
         times = [period.key.time for period in periods]
         bounds = [_format_time(job, time) for time in (min(times), max(times))]
@@ -63,7 +63,7 @@ def _format_repair(job: Job, periods: Sequence[Period]) -> str:
             f"{job.name} --period {_format_time(job, key.time) if key.is_regular else key.id}"
         )
     else:
-        selection = f"--name {job.name} --repeat-uncertain"
+        selection = f"{job.name} --repeat-uncertain"
     return f"tocsin jobs repair {selection}{format_namespace_option(job.namespace)}"
 
 

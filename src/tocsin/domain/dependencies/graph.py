@@ -75,13 +75,14 @@ class InheritedFields(NamedTuple):
     schedule: Schedule | None
     allows_poll: bool
     """False for a job whose runs may each matter, and with them those of its children."""
+    outputs: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, parent: Job | Monitor) -> Self:
         """Return what a job or monitor passes on."""
-        return cls(
-            parent.name, parent.spec.schedule, isinstance(parent, Monitor) or parent.spec.is_poll
-        )
+        if isinstance(parent, Monitor):
+            return cls(parent.name, parent.spec.schedule, allows_poll=True)
+        return cls(parent.name, parent.spec.schedule, parent.spec.is_poll, parent.spec.outputs)
 
 
 def follow_edit(follower: Follower, parent: InheritedFields) -> JobSpec:
@@ -126,7 +127,10 @@ def _follow(spec: JobSpec, parents: Sequence[InheritedFields | None]) -> JobSpec
             # otherwise fall silent.
             schedule = Schedule(kind=OnDemand())
     spec = replace(spec, after=after, schedule=schedule)
-    follows_polls = all(parent.allows_poll if parent else spec.is_poll for parent in parents)
+    follows_polls = all(
+        parent.allows_poll and not spec.inherits_any(parent.outputs) if parent else spec.is_poll
+        for parent in parents
+    )
     return choose_defaults(spec, follows_polls=follows_polls)
 
 

@@ -1,7 +1,7 @@
 """The job model: a target, a schedule, and retry, misfire and overlap policies."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from enum import StrEnum
 
 from msgspec import field
@@ -14,7 +14,7 @@ from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.duration import Duration
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.parameters import Parameter
+from tocsin.domain.jobs.parameters import Parameter, list_inherited
 from tocsin.domain.numbers.rules import NumberRules, find_rules
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.targets.base import Target, lane_for_key
@@ -143,9 +143,15 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
         return not _EMULATED.isdisjoint(self.tags)
 
     @property
-    def makes_up_missed_times(self) -> bool:
-        """Whether its definition shows that the work of every scheduled time must be done."""
-        return self.misfire.policy is MisfirePolicy.ALL or self.target.uses_since
+    def needs_every_time(self) -> bool:
+        """Whether its call or policy shows that every time matters, however often it runs."""
+        if self.misfire.policy is MisfirePolicy.ALL or self.target.uses_since:
+            return True
+        return not self.emulates and self.target.sends_time
+
+    def inherits_any(self, outputs: Collection[str]) -> bool:
+        """Whether a parameter takes one of a parent's outputs, so that each call differs."""
+        return any(name in outputs for name in list_inherited(self.params))
 
     @property
     def retries_one_timeout(self) -> bool:

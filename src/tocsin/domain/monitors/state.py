@@ -392,6 +392,8 @@ class MonitorUpdate(Value, frozen=True, kw_only=True):
     """The report to store instead of the received one, if it was reclassified."""
     measurement: Measurement | None = None
     """The numbers of the report's run, if the monitor checks any."""
+    is_bulk_pause: bool = False
+    """Whether the pause that it begins is a bulk pause."""
 
     def followed_by(self, following: MonitorUpdate) -> MonitorUpdate:
         """Combine this update with the update that follows it."""

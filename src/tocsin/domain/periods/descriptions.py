@@ -11,6 +11,8 @@ from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.targets.description import one_line_cause
 
+NO_CALL = "No call was made."
+
 _WORDS: Mapping[str, str] = {
     Cause.EXPECTED: "Its run has not begun yet.",
     Cause.SUCCEEDED: "A run succeeded.",
@@ -26,7 +28,7 @@ _WORDS: Mapping[str, str] = {
     Cause.EXTRA_RUN: "A run that was started by hand may have done this work.",
     Cause.BACKFILL_CANCELLED: "Its run failed, and somebody cancelled the backfill or repair.",
     Cause.MOVED: "An edit moved the run to this time, which had already passed.",
-    Reason.MISFIRE: "Tocsin was down or too late at this time, and has no record of a run.",
+    Reason.MISFIRE: "Tocsin was down or too late at this time.",
     Reason.OVERLAP: "It was skipped because the previous run had not finished.",
     Reason.QUEUE_FULL: "It was skipped because too many runs were queued.",
     Reason.PAUSED: "A pause stopped it.",
@@ -61,18 +63,19 @@ def format_period(job: Job, period: Period) -> str:
 
 
 def describe_range(owed: OwedRange, timezone: str) -> str:
-    """Say in one sentence which times a job owes from a pause."""
+    """Say which times a pause has put on the list."""
     first, last = (format_local_time(time, timezone) for time in (owed.first, owed.last))
-    return f"The job was paused, and owes {owed.periods:,} runs, from {first} to {last}."
+    return f"The job was paused for {owed.periods:,} runs, from {first} to {last}. {NO_CALL}"
 
 
 def describe_period(period: Period) -> str:
-    """Say why a period has its state, and which call may have done its work all the same."""
+    """Say why a period has its state, and whether any call may have done its work."""
     doubt = None if period.reason is Cause.EXTRA_RUN else period.doubt
     state = _describe_state(period)
-    return (
-        f"{state} {_DOUBTS[doubt.kind].format(counterpart=doubt.counterpart)}" if doubt else state
-    )
+    if doubt is not None:
+        return f"{state} {_DOUBTS[doubt.kind].format(counterpart=doubt.counterpart)}"
+    is_untouched = period.is_undone and period.made_no_call and not period.may_be_done
+    return f"{state} {NO_CALL}" if is_untouched and period.reason is not Cause.EXTRA_RUN else state
 
 
 def _describe_state(period: Period) -> str:
@@ -82,7 +85,7 @@ def _describe_state(period: Period) -> str:
     if period.is_marked and (mark := period.mark):
         return f"{mark.by} marked it as {mark.kind}" + (f": {mark.note}" if mark.note else ".")
     if period.owed_since is not None and reason is not Reason.RESTORED:
-        return "The job was paused at this time, and the run is owed."
+        return "The job was paused at this time."
     if period.is_prevented:
         return "Tocsin held back this run, because it may repeat the work of another."
     if period.was_dropped_by_outage:

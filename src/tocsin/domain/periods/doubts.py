@@ -44,7 +44,7 @@ class _History:
         """Whether a period is tracked, or its job must never repeat a call."""
         if self.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
             return True
-        if is_tracked_run(self.reader, self.job, period):
+        if is_tracked_run(self.job, period):
             return True
         return self._tracks_schedule if period.key.is_regular else self._tracks_triggers
 

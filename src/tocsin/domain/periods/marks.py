@@ -58,10 +58,12 @@ class Pause(NamedTuple):
     """Whether a job's scheduled times in it are owed.
 
     It is ``False`` if a person chose to skip them, or if the job has never been active. It is
-    ``None`` if the job is not tracked, or if ``by_rule``.
+    ``None`` if ``by_rule``, and for an untracked job until the end, when its latest time is owed.
     """
     review_at: Millis | None = None
     """When to look for further times that are owed; ``None`` if an older node has recorded it."""
+    is_bulk: bool | None = False
+    """Whether a bulk pause began it; ``None`` if an older node has recorded it."""
 
     def includes(self, time: Millis) -> bool:
         """Whether a scheduled time fell into it."""

@@ -95,8 +95,14 @@ class PeriodReader(Protocol):
     def list_pauses(self, subject_id: str, first: Millis, last: Millis) -> Sequence[Pause]:
         """Return the pauses of a job or monitor that overlap ``[first, last]``."""
 
+    def find_bulk_pauses(self, began: Mapping[str, Millis]) -> set[str]:
+        """Of some jobs or monitors with the start of their pause, return those in a bulk pause."""
+
     def list_entries(self, job: Job) -> Sequence[PeriodKey]:
         """Return a job's periods that are on the list of undone work, oldest first."""
+
+    def find_latest_entry(self, job: Job) -> PeriodKey | None:
+        """Return the entry that is listed only as an untracked job's latest time, if any."""
 
     def has_trigger_url(self, job: Job) -> bool:
         """Whether a job has a trigger URL."""
@@ -128,6 +134,9 @@ class PeriodReader(Protocol):
         Only the job's newest executions in that range are searched. Each has its body, or the
         stand-in for a long one.
         """
+
+    def list_successes(self, job: Job, first: Millis) -> Sequence[Execution]:
+        """Return a job's last few successes that were created from a time on."""
 
     def load_inputs(self, run: Execution) -> Execution:
         """Return a period's run with its attempts and its body, or a long body's stand-in."""

@@ -9,7 +9,8 @@ from tocsin.domain.dependencies.graph import is_started_by_first_parent
 from tocsin.domain.dependencies.offers import is_on_all_runners, list_failed_hosts
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.executions.waiting_retries import keeps_delays, start_retry_early
+from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, JobStatus, Track
 from tocsin.domain.monitors.model import Monitor
@@ -103,6 +104,20 @@ def warn_of_trigger(
     return found + extra
 
 
+def warn_of_waiting_retry(job: Job, run: Execution, now: Millis) -> str:
+    """Say that a request has created no run, and when the retry of a waiting one comes."""
+    if run.waits_for_pool:
+        when = f"comes when the pool {job.spec.pool} has room"
+    elif (retry_at := run.available_at or 0) > now + SECOND:
+        when = f"comes at {_format(job, retry_at // SECOND * SECOND)}"
+        if keeps_delays(job.spec) and start_retry_early(run, now):
+            when += f"; to start it now, use `tocsin runs retry {run.id}`"
+    else:
+        when = "starts now"
+    time = _format(job, run.logical_time // SECOND * SECOND)
+    return f"no new run was created: the run for {time} was waiting for its retry, which {when}"
+
+
 def _warn_of_extra_run(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
     if job.spec.schedule.is_once and (time := find_pending_time(reader, job)):
         return _warn_of_early_trigger(job, run, time)
@@ -193,14 +208,15 @@ def warn_of_staying_cancelled(job: Job, now: Millis) -> list[str]:
 
 
 def warn_of_longer_pause(reader: PeriodReader, job: Job, former_end: Millis) -> list[str]:
-    """Warn if a pause that was to last until ``former_end`` now makes further times owed."""
+    """Warn if a pause that was to last until ``former_end`` now lists further times."""
     if any(pause.owed for pause in reader.list_pauses(job.id, MAX_INSTANT, MAX_INSTANT)):
         with suppress(ValueError):  # An unknown time zone must not fail a stored change.
             first = job.spec.schedule.next_after(max(former_end - 1, reader.now))
             if first and first < (job.paused_until or MAX_INSTANT):
                 return [
-                    f"{job.name} owes the scheduled times that this adds to its pause, from "
-                    f"{_format(job, first)}; if they are not wanted, pause it with --times skipped"
+                    f"the times that this adds to the pause of {job.name}, from "
+                    f"{_format(job, first)}, will be listed as undone work; if they are not "
+                    "wanted, pause it with --times skipped"
                 ]
     return []
 

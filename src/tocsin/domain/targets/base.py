@@ -9,7 +9,7 @@ import msgspec
 
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.aws import equivalent_status
-from tocsin.domain.calls.placeholders import SINCE_NAMES, find_templates
+from tocsin.domain.calls.placeholders import SINCE_NAMES, TIME_NAMES, find_templates
 from tocsin.domain.credentials.model import CredentialUse
 from tocsin.domain.deferred.settings import Deferral
 from tocsin.domain.executions.keywords import Keywords
@@ -152,6 +152,13 @@ class Target(Value, frozen=True, gc=False):
         """Quickly rule out a target in which a word does not occur."""
         packed = _pack(self)
         return packed is None or word.encode() in packed
+
+    @property
+    def sends_time(self) -> bool:
+        """Whether the target has ``{{ fire_time }}`` in any form, so that each call differs."""
+        return self.may_mention("fire_time") and any(
+            name in TIME_NAMES for _, name in self.placeholders()
+        )
 
     @property
     def uses_since(self) -> bool:

@@ -69,10 +69,17 @@ RepairIn = TypedDict(
                 "and the periods of parents that they need and that are not done.",
             ),
         ],
+        "repeat_uncertain": Annotated[
+            bool | None,
+            Field(description="Also run the undone work with the status `check`."),
+        ],
     },
     total=False,
 )
-RepairIn.__doc__ = "The range in which a repair searches for open periods, or a selection."
+RepairIn.__doc__ = (
+    "What a repair runs: by default the undone work with the status `not_done`. With `from` or "
+    "`to`, it runs the failed periods in that range, listed or not."
+)
 with_config(STRICT)(RepairIn)
 
 

@@ -42,7 +42,7 @@ def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
             "schedule": {"every": "5s"},
             "target": {
                 "url": echo,
-                "body": {"hello": "world", "fire_time": "{{ fire_time }}"},
+                "body": {"hello": "world", "execution": "{{ execution_id }}"},
                 "timeout": "5s",
             },
         },
@@ -64,7 +64,7 @@ def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
             "target": {
                 "url": echo,
                 "headers": {"X-Report": "{{ job_name }}"},
-                "body": {"report": "minute", "fire_time": "{{ fire_time }}"},
+                "body": {"report": "minute", "execution": "{{ execution_id }}"},
                 "timeout": "10s",
             },
             "overlap": "skip",
@@ -85,19 +85,19 @@ def demo_jobs(base_url: str, now: Millis) -> list[dict[str, Any]]:
             "name": "orders-export",
             "description": "The start of a chain of three jobs",
             "schedule": {"cron": "* * * * *"},
-            "target": {"url": f"{echo}?delay=2s", "body": {"period": "{{ fire_time }}"}},
+            "target": {"url": f"{echo}?delay=2s", "body": {"step": "{{ job_name }}"}},
         },
         {
             "name": "orders-load",
             "description": "Runs when orders-export has succeeded",
             "after": ["orders-export"],
-            "target": {"url": f"{echo}?delay=1s", "body": {"period": "{{ fire_time }}"}},
+            "target": {"url": f"{echo}?delay=1s", "body": {"step": "{{ job_name }}"}},
         },
         {
             "name": "orders-report",
             "description": "Runs when orders-load has succeeded",
             "after": ["orders-load"],
-            "target": {"url": echo, "body": {"period": "{{ fire_time }}"}},
+            "target": {"url": echo, "body": {"step": "{{ job_name }}"}},
         },
         {
             "name": "payday",

@@ -21,7 +21,7 @@ from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import Duration, OptionalInstant, RepeatUncertain, Tag
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.executions.period_retries import PeriodRetries
+from tocsin.services.executions.period_retries import PeriodRetries, not_final_error
 from tocsin.services.executions.requests import RequestedExecution
 from tocsin.services.executions.retry_scheduler import (
     DEFAULT_INTERVAL,
@@ -129,20 +129,26 @@ class RetryService(ScopedService):
         """Retry a finished execution, or return the retry of its period that is under way.
 
         A skipped range is a bulk retry of its periods: this returns the first, and the counts.
+        An execution that waits for its retry starts it now, and is returned itself.
         Raises ``NotFound`` if the execution or its job no longer exists, and ``Conflict`` if the
-        execution is unfinished, a retry of it has succeeded, the job is cancelled, or the
+        execution is otherwise unfinished, a retry of it has succeeded, the job is cancelled, or the
         retry is a repeat that the request or the job refuses.
         """
         executions = self._executions.with_scope(self._scope)
         retries = self._periods.with_scope(self._scope)
-        before, job = await retries.prepare_retry(ref)
+        before = await executions.get(ref)
+        job = (await executions.get_job(before.job_id)).job
         namespace, operation = self._scope.namespace, f"executions.retry:{before.id}"
         if runners := validate_input(ExecutionRetryIn, data or {}).get("runners") or ():
+            if before.live:
+                raise not_final_error(before)
             await retries.check_runners(runners, before, job)
         keyed = IdempotencyKey.for_request(namespace, operation, key, data if runners else None)
         if keyed and key and (stored := await self._store.find_request(namespace, operation, key)):
             replay = await executions.get(keyed.created_ids(stored)[0])
             return RequestedExecution(execution=replay, replayed=True), None
+        if before.live:
+            return await retries.start_retry(before, job, keyed), None
         if is_range_lost(before, job):
             raise Conflict(
                 f"run {before.id} stands for {before.skipped_count} runs of a schedule "

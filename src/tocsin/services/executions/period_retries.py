@@ -1,5 +1,6 @@
 """Running the period of a finished execution again, which every kind of retry ends in."""
 
+import dataclasses
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -95,11 +96,23 @@ class PeriodRetries(RunRequestService):
         executions = self._executions.with_scope(self._scope)
         before = await executions.get(ref)
         if before.live:
-            raise Conflict(
-                f"run {before.id} has not ended; only a finished run can be retried",
-                code="not_final",
-            )
+            raise not_final_error(before)
         return before, (await executions.get_job(before.job_id)).job
+
+    async def start_retry(
+        self, run: Execution, job: Job, keyed: IdempotencyKey | None
+    ) -> RequestedExecution:
+        """Start the retry that an unfinished run waits for; raises ``Conflict`` if it has none."""
+        now, subject = self._now(), AuditSubject(type="execution", id=run.id, name=run.job_name)
+        details: Json = {"execution": run.id}
+        entry = self._new_audit_entry("execution.retry", subject, {"state": run.state}, details)
+        request = keyed.to_record([run.id], now) if keyed else None
+        waiting = await self._store.start_retry(run.id, now=now, request=request, audit=[entry])
+        if waiting is None:
+            raise not_final_error(run)
+        run, started = waiting
+        requested = self._report_waiting_retry(job, run, started)
+        return dataclasses.replace(requested, warnings=()) if started else requested
 
     async def check_runners(self, names: Sequence[str], before: Execution, job: Job) -> None:
         """Raise ``InvalidInput`` unless the retry of a run can be given to these runners."""
@@ -158,3 +171,12 @@ class PeriodRetries(RunRequestService):
         details |= {} if execution.input is None else {"has_body": True}
         entry = self._new_audit_entry("execution.retry", subject, {"state": before.state}, details)
         return await self._store_execution(job, execution, keyed, now, entry, period=check)
+
+
+def not_final_error(run: Execution) -> Conflict:
+    """Build the error for the retry of an unfinished run."""
+    return Conflict(
+        f"run {run.id} has not ended; a run can be retried when it has, or while it waits for its "
+        "next attempt",
+        code="not_final",
+    )

@@ -21,6 +21,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.refusals import REPEATS_WORK
+from tocsin.domain.periods.warnings import warn_of_waiting_retry
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.executions.service import ExecutionService
@@ -32,7 +33,7 @@ from tocsin.store.port import (
     PeriodStore,
     RunnerReader,
 )
-from tocsin.store.port.executions import Guard, NamedPeriod
+from tocsin.store.port.executions import Guard, Join, NamedPeriod
 
 
 class RequestStore(
@@ -48,6 +49,8 @@ class RequestedExecution:
     execution: Execution
     replayed: bool = False
     """Whether an earlier request created the execution."""
+    is_new: bool = True
+    """False if the request stands for a run that was waiting for its retry."""
     warnings: Sequence[str] = ()
     starts: Collection[str] = ()
     """The ids of the jobs that its success can start."""
@@ -81,6 +84,7 @@ class RunRequestService(AuditedService[RequestStore]):
         is_alone: bool = False,
         holds_schedule: bool = False,
         guard: Guard | None = None,
+        join: Join | None = None,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
@@ -98,6 +102,7 @@ class RunRequestService(AuditedService[RequestStore]):
                 audit=audit,
                 holds_schedule=holds_schedule,
                 guard=guard,
+                join=join,
             )
         except Conflict as error:
             if error.code in {"wrong_status", REPEATS_WORK}:
@@ -116,11 +121,22 @@ class RunRequestService(AuditedService[RequestStore]):
                 replayed=True,
             )
         stored, replaced = added
+        if stored.id != execution.id and join is not None:
+            return self._report_waiting_retry(job, stored, replaced)
         if stored.id != execution.id:
             return RequestedExecution(execution=stored, replayed=True)
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
         starts = {entry.subject.id or "" for entry in indirect}
         return RequestedExecution(execution=stored, starts=starts)
+
+    def _report_waiting_retry(
+        self, job: Job, run: Execution, started: Sequence[Execution]
+    ) -> RequestedExecution:
+        """Return the run that a request has found waiting, and say when its retry comes."""
+        if started:
+            self._bus.publish(ExecutionsChanged(executions=started))
+        warning = warn_of_waiting_retry(job, run, self._now())
+        return RequestedExecution(execution=run, is_new=False, warnings=[warning])
 
 
 def _admit(execution: Execution, job: Job, live: LiveCounts) -> OverlapDecision:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from tocsin.cluster.bus import JobsChanged
-from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
 from tocsin.domain.calls.placeholders import PARAM
@@ -19,6 +19,7 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.executions.run_context import as_starter, update_context
 from tocsin.domain.executions.triggered_runs import manual_execution
+from tocsin.domain.executions.waiting_retries import is_plain_trigger
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.json_text import json_text
 from tocsin.domain.periods.effects import overtakes_schedule
@@ -41,6 +42,7 @@ from tocsin.services.jobs.parameters import read_values
 from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
+from tocsin.store.port import IdempotentRequest
 from tocsin.store.port.executions import NamedPeriod
 
 _BODIES = ("target.body", "target.body_text")
@@ -60,6 +62,7 @@ class TriggerService(RunRequestService):
     ) -> RequestedExecution:
         """Run a job now, even if paused or completed; ``key`` is an idempotency key.
 
+        A plain trigger returns a run that waits for its retry: see ``waiting_retries``.
         Raises ``InvalidInput`` unless ``data`` is a valid ``TriggerIn``, ``NotFound`` for
         an unknown job, ``Forbidden`` for a body that the caller may not send, and ``Conflict`` for
         a cancelled job or a refused repeat.
@@ -101,6 +104,13 @@ class TriggerService(RunRequestService):
         # Under the job's lock, so that a replay is not refused, and one of two triggers is.
         guard = partial(warn_of_trigger, job=job, run=execution, on_repeat=on_repeat)
         may_refuse = on_repeat is OnRepeat.REFUSE or refuses_trigger(job, execution)
+
+        def join(waiting: Execution) -> tuple[IdempotentRequest | None, Sequence[AuditEntry]]:
+            record = keyed.to_record([waiting.id], now) if keyed else None
+            return record, [structs.replace(entry, after={"execution": waiting.id})]
+
+        # An emulated API promises a run for each of its requests.
+        may_join = is_plain_trigger(execution) and not job.spec.emulates
         stored = await self._store_execution(
             job,
             execution,
@@ -111,8 +121,9 @@ class TriggerService(RunRequestService):
             is_alone=not (children or job.spec.after),
             holds_schedule=holds,
             guard=guard if may_refuse else None,
+            join=join if may_join else None,
         )
-        if stored.replayed or (holds and not stored.execution.live):
+        if stored.replayed or not stored.is_new or (holds and not stored.execution.live):
             return stored
         if holds and (changed := (await self._store.get_jobs([job.id])).get(job.id, job)) != job:
             self._bus.publish(JobsChanged(change="updated", jobs=[changed]))

@@ -172,7 +172,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                     raise self._limit_error(problem.field, old, problem.message)
             diff = masked_diff(spec_to_json(old.spec), spec_to_json(new))
             audit.append(self._entry("job.update", _subject(old), _name(after), *diff))
-            walk.descend(follower, InheritedFields(old.name, schedule, new.is_poll))
+            walk.descend(follower, InheritedFields(old.name, schedule, new.is_poll, new.outputs))
         return audit
 
     async def _review_handler_rename(self, before: Job, after: Job) -> list[AuditEntry]:

@@ -1,6 +1,6 @@
 """Finding and listing the jobs that a caller can see."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import batched
@@ -92,13 +92,23 @@ class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
 
     async def find_pause(self, ref: str) -> AuditEntry | None:
         """Return the audit entry that says who paused a job and why; ``None`` if it is unknown."""
-        job = (await self.get(ref)).job
+        return await self.find_pause_of((await self.get(ref)).job)
+
+    async def find_pause_of(self, job: Job) -> AuditEntry | None:
+        """Like ``find_pause``, for a job that is loaded."""
         return await self._find_pause("job", job.id) if job.status is JobStatus.PAUSED else None
 
     async def find_pausing_rule(self, job: Job) -> str | None:
         """Return the name of the alert rule that has begun a paused job's pause, if any."""
         entry = await self._find_pause("job", job.id)
         return None if entry is None else pausing_rule(entry.actor)
+
+    async def find_bulk_pauses(self, jobs: Iterable[Job]) -> set[str]:
+        """Return the ids of those jobs whose pause a bulk pause began."""
+        began = {job.id: job.paused_at for job in jobs if job.is_paused and job.paused_at}
+        return await self._store.read_periods(
+            lambda reader: reader.find_bulk_pauses(began), now=self._now()
+        )
 
     async def list_relatives(self, ref: str) -> Relatives:
         """Return a job's parents and children."""

@@ -23,7 +23,6 @@ from tocsin.domain.components.problem import (
 )
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.periods.tracking import is_dated
 from tocsin.store.port import (
     ComponentStore,
     ExecutionQuery,
@@ -95,7 +94,7 @@ class MisfireCheck:
         misfires = [drop for drop in drops if not drop.is_overlap]
         if misfires == drops or not job.spec.leaves_open("overlap"):
             return misfires
-        if not job.spec.is_poll or is_dated(job):  # No later run does the work of a skipped one.
+        if not job.spec.is_poll:  # No later run does the work of a skipped one.
             return drops
         query = ExecutionQuery(namespace=job.namespace, job_id=job.id, limit=RECENT_RUNS)
         return drops if starts_late((await self._store.list_executions(query)).items) else misfires

@@ -350,7 +350,8 @@ class JobIn(TypedDict, total=False):
         Literal["every", "latest"] | None,
         Field(
             description="With `every`, each period that is not done stays on the list of undone "
-            "work. By default, that follows from the schedule, the target and the job's parents. "
+            "work. By default, that follows from the schedule, the target and the job's parents, "
+            "and an untracked job that runs hourly or less often lists only its latest time. "
             "A one-off job is tracked by default, and so is an on-demand job's run with "
             "parameters or a body. "
             "Setting `latest` gives a frequent job or a one-off call a second chance before it "

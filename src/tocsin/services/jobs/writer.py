@@ -65,6 +65,7 @@ class _ReviewedChange:
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
             owed=change.owed,
+            is_bulk=change.is_bulk,
             now=self.now,
             audit=self.audit,
         )
@@ -117,6 +118,7 @@ class JobWriter(AuditedService[WriterStore]):
             cancel_waiting=write.cancel_waiting,
             closing=write.closing,
             owed=write.owed,
+            is_bulk=write.is_bulk,
             now=write.now,
             audit=write.audit,
         )

@@ -4,8 +4,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import batched
+from typing import NamedTuple
 
 from tocsin.domain.errors import REFUSALS, Conflict, TocsinError
+from tocsin.domain.instant import Millis
 
 CONCURRENCY = 16
 
@@ -19,6 +21,13 @@ class Changed[T]:
     warnings: Sequence[str] = ()
     owes_times: bool = False
     """Whether the pause of a job includes scheduled times that go on the list of undone work."""
+
+
+class PauseNote(NamedTuple):
+    """When the pause of a job or monitor began, and the reason that was given."""
+
+    since: Millis
+    note: str | None
 
 
 type Outcomes[T] = dict[str, Changed[T] | TocsinError]
@@ -49,3 +58,4 @@ def needs_force(reason: str) -> Conflict:
 
 CREATED_PAUSED = "was created paused, as by an import, so something else may still do its work"
 PAUSED_BY_FILE = "is paused by a file; remove the pause there"
+NOT_PAUSED_IN_BULK = "was not paused by a bulk pause"

@@ -1,5 +1,7 @@
 """Pauses of monitors, and the cancellation of their runs."""
 
+from msgspec.structs import replace
+
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import MAX_INSTANT, Millis
@@ -15,7 +17,9 @@ from tocsin.store.port.monitors import MonitorWithState
 class MonitorControls(MonitorChanges):
     """Changes the state of a monitor without changing its definition."""
 
-    async def pause(self, ref: str, *, until: Millis | None = None) -> MonitorWithState:
+    async def pause(
+        self, ref: str, *, until: Millis | None = None, is_bulk: bool = False
+    ) -> MonitorWithState:
         """Pause a monitor, optionally until an instant."""
         if until is not None and until <= self._now():
             raise InvalidInput.of("until", "must be in the future")
@@ -28,7 +32,8 @@ class MonitorControls(MonitorChanges):
                 unchanged = current.monitor, MonitorUpdate(state=state)
                 return None if self._scope.note is None else unchanged
             by = self._scope.actor.name
-            return current.monitor, pause(current.monitor, state, now, until=until, by=by)
+            step = pause(current.monitor, state, now, until=until, by=by)
+            return current.monitor, replace(step, is_bulk_pause=is_bulk)
 
         return await self._apply_change(ref, decide, "monitor.pause")
 
@@ -37,6 +42,15 @@ class MonitorControls(MonitorChanges):
         found = await self.get(ref)
         paused = found.state.health is Health.PAUSED
         return await self._find_pause("monitor", found.monitor.id) if paused else None
+
+    async def is_in_bulk_pause(self, found: MonitorWithState) -> bool:
+        """Whether a bulk pause began a paused monitor's pause."""
+        began = {found.monitor.id: found.state.since}
+        return bool(
+            await self._store.read_periods(
+                lambda reader: reader.find_bulk_pauses(began), now=self._now()
+            )
+        )
 
     async def resume(self, ref: str) -> MonitorWithState:
         """Resume a paused monitor."""

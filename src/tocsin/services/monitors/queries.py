@@ -13,9 +13,10 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.indirect_changes import IndirectChangeStore
 from tocsin.store.port import KeyReader, NodeReader, Page
 from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorWithState
+from tocsin.store.port.periods import PeriodReaderStore
 
 
-class MonitorServiceStore(IndirectChangeStore, KeyReader, NodeReader, Protocol):
+class MonitorServiceStore(IndirectChangeStore, KeyReader, NodeReader, PeriodReaderStore, Protocol):
     """What the operations on monitors need from the store."""
 
 

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple, Protocol
 
 from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.backfills.bulk import IN_PROGRESS, find_objection, list_linked_jobs
-from tocsin.domain.backfills.repair import RepairPlan, plan_repair
+from tocsin.domain.backfills.repair import RepairPlan, plan_repair_of_entries
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -63,6 +63,8 @@ class Batch:
     last_id: str | None
     """The job after which the next batch begins; ``None`` if this one is the last."""
     taken: list[tuple[Job, Sequence[Period]]] = field(default_factory=list)
+    backfills: dict[str, str] = field(default_factory=dict)
+    """The id of the backfill that repairs a job's periods, by the job's id."""
     left_out: Counter[tuple[str, str]] = field(default_factory=Counter)
     """The number of periods, by the name of their job and the reason."""
     awaited: dict[str, tuple[Awaited, ...]] = field(default_factory=dict)
@@ -172,9 +174,7 @@ class BulkWorkService(ScopedService):
                 if not entries:
                     continue
                 try:
-                    found = plan_repair(
-                        reader, job, (0, now), accepts_params, entries, with_choices=False
-                    )
+                    found = plan_repair_of_entries(reader, job, accepts_params, entries)
                 except _REFUSALS as error:
                     batch.left_out.update((member.name, str(error)) for member, _ in entries)
                     continue
@@ -199,7 +199,9 @@ class BulkWorkService(ScopedService):
                 if preview:
                     await backfills.review_repair(job, found)
                 else:
-                    await backfills.start_repair(job, found, now, pace=Pace(start, interval))
+                    pace = Pace(start, interval)
+                    started = await backfills.start_repair(job, found, now, pace=pace)
+                    batch.backfills |= {key: own.id for key, own in started.backfills.items()}
             except _REFUSALS as error:
                 refused = [*left, *((member, "") for member, own in taken for _ in own)]
                 taken, left = [], [(member, str(error)) for member, _ in refused]

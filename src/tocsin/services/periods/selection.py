@@ -11,6 +11,7 @@ from tocsin.domain.alerts.policy.name_patterns import matches_any
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.latest_time import is_latest_missing
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period, Status
 from tocsin.domain.periods.tracking import find_latest_period
@@ -95,7 +96,7 @@ class EntrySelection:
             return []
         keys = set(reader.list_entries(job))
         latest = None if self.job_ids is None else find_latest_period(reader, job)
-        if latest is not None and latest.is_undone:
+        if latest is not None and latest.is_undone and is_latest_missing(reader, job, latest):
             keys.add(latest.key)
         periods = reader.load_periods(job, sorted(keys)).values()
         repair = reader.find_running_repair(job)

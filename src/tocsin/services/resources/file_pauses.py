@@ -18,7 +18,7 @@ from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.steps import Resource, Step
 from tocsin.store.port.monitors import MonitorWithState
 
-_OWED = "owes the scheduled times of this pause, which go on the list of undone work"
+_OWED = "its scheduled times in this pause go on the list of undone work"
 _TIMED = "is paused only until the time that somebody chose; see 'tocsin {} pause'"
 _LEFT_RUNNING = "is not paused, because it was resumed; remove `status`, or see 'tocsin {} pause'"
 

@@ -114,6 +114,9 @@ Rebuild: TypeAlias = Callable[
 ]
 """Builds an execution, its request and its audit entries for another fire time."""
 
+Join: TypeAlias = Callable[[Execution], tuple[IdempotentRequest | None, Sequence[AuditEntry]]]
+"""Builds the request and the audit entries of a trigger that stands for an existing execution."""
+
 Guard: TypeAlias = Callable[[PeriodReader], object]
 """Reads a locked job's periods, and raises if a new execution must not be stored."""
 
@@ -133,6 +136,7 @@ class ExecutionStore(CancellationStore, Protocol):
         rebuild: Rebuild | None = None,
         holds_schedule: bool = False,
         guard: Guard | None = None,
+        join: Join | None = None,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         """Store a manually triggered execution, subject to the job's overlap policy.
 
@@ -149,11 +153,27 @@ class ExecutionStore(CancellationStore, Protocol):
         With ``holds_schedule``, an admitted execution holds back the run that its one-off job still
         has to come. See ``Mark.holds``.
 
+        With ``join``, nothing is added if one of the job's executions ``takes_plain_trigger``. That
+        one is returned as by ``start_retry``, which a job that ``keeps_delays`` does not get.
+
         Returns the stored execution and those that it ended. A reused idempotency key returns the
         stored request. A reused id returns the existing execution and changes nothing, and so does
         a duplicate in its ``period``, which is read under the job's lock.
         Raises ``NotFound`` if the job is
         missing or deleted, and ``Conflict`` if it is cancelled.
+        """
+
+    async def start_retry(
+        self,
+        execution_id: str,
+        *,
+        now: Millis,
+        request: IdempotentRequest | None = None,
+        audit: Sequence[AuditEntry] = (),
+    ) -> tuple[Execution, Sequence[Execution]] | None:
+        """Start an execution's retry early; return ``None`` unless it waits for one.
+
+        Returns the execution, and a list that has it too unless its retry cannot start any sooner.
         """
 
     async def get_execution(self, execution_id: str) -> Execution | None:

@@ -177,6 +177,7 @@ class JobWrite(Value, frozen=True, kw_only=True):
     cancel_waiting: Reason | None = None
     closing: Sequence[Execution] = ()
     owed: bool | None = None
+    is_bulk: bool = False
     now: Millis
     audit: Sequence[AuditEntry] = ()
 
@@ -307,6 +308,7 @@ class JobStore(Protocol):
         cancel_waiting: Reason | None = None,
         closing: Sequence[Execution] = (),
         owed: bool | None = None,
+        is_bulk: bool = False,
         now: Millis,
         audit: Sequence[AuditEntry] = (),
     ) -> Sequence[Execution] | None:
@@ -324,7 +326,8 @@ class JobStore(Protocol):
         executions. ``closing`` holds finished executions to insert if absent. A deleted job becomes
         a tombstone and frees its name. Of hundreds of executions, only the oldest are changed at
         once: see ``continue_change``. ``owed`` is a user's choice for a paused job: whether its
-        scheduled times from now on go on the list of undone work.
+        scheduled times from now on go on the list of undone work. ``is_bulk`` says that a pause
+        which begins is a bulk pause.
 
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if
         the name is taken (field ``name``, code ``name_taken``), and ``CapacityExceeded`` if the

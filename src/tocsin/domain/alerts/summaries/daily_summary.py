@@ -105,7 +105,7 @@ def select_items(
         item
         for item in own
         if (item.quiet_until or not (item.silenced or item.is_excused or item.id in known))
-        and not item.muted
+        and not (item.muted or item.is_quiet)
         and (weekly or now - item.changed_at < STALE_AFTER)
     ]
 

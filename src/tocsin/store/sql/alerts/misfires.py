@@ -52,7 +52,9 @@ _HAS_ALERTED = or_(
         incident_subjects.c.incident_id >= bindparam("first"),
     ),
     exists().where(
-        undone_periods.c.job_id == _run.job_id, undone_periods.c.fire_time >= _run.fire_time
+        undone_periods.c.job_id == _run.job_id,
+        undone_periods.c.fire_time >= _run.fire_time,
+        undone_periods.c.is_latest.is_(None),  # That entry causes no warning.
     ),
 )
 _later = executions.alias("later").c

@@ -72,7 +72,7 @@ def add_histories(
     custom = {signal.id for signal in signals if signal.is_custom}
     for key, job in load_jobs(conn, cache, unsure).items():
         reader = SqlPeriodReader(conn, cache, signals[0].at)
-        is_own = key in custom and tracks_custom_runs(reader, job)
+        is_own = key in custom and tracks_custom_runs(job)
         is_tracked = is_own or find_track(reader, job) is Track.EVERY
         found[key] = replace(found[key], is_tracked=is_tracked)
     return found

@@ -23,6 +23,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.jobs.tables import FAILING, health
+from tocsin.store.sql.periods.tables import LATEST, undone_periods
 
 LAST_INCIDENT = "last_incident"
 """The metadata key for the number of the newest incident."""
@@ -54,11 +55,19 @@ _FIRST_FAILING = (
 _FIRST_PARENT = (
     select(job_parents.c.parent_id).order_by(job_parents.c.parent_id).limit(literal_column("1"))
 )
+_FIRST_LATEST = (
+    select(undone_periods.c.job_id)
+    .where(text(LATEST))
+    .order_by(undone_periods.c.job_id)
+    .limit(literal_column("1"))
+    .with_hint(undone_periods, "INDEXED BY undone_periods_latest", "sqlite")
+)
 _ANY = select(
     exists(select(signals.c.at)) | exists(_DOWN),
     exists(select(job_deadlines.c.due)),
     _FIRST_FAILING.scalar_subquery().is_not(None),
     _FIRST_PARENT.scalar_subquery().is_not(None),
+    _FIRST_LATEST.scalar_subquery().is_not(None),
 )
 _WAITS = signals.c.sign != _PAUSING
 _TAKE = (
@@ -72,14 +81,15 @@ class NeededLookups(NamedTuple):
     """Which lookups are needed to store a batch of run results.
 
     Each field says whether the store has any such row at all: a subject that is down or has a
-    stored signal, a job with a deadline, a failing job, or a job with parents. If not, the lookup
-    is skipped.
+    stored signal, a job with a deadline, a failing job, a job with parents, or a latest time on
+    the list of undone work. If not, the lookup is skipped.
     """
 
     down: bool = False
     deadlines: bool = False
     failing: bool = False
     parents: bool = False
+    latest_entries: bool = False
 
 
 def lock_incidents(conn: Connection) -> int:
@@ -144,7 +154,7 @@ def _last_signal_positions(conn: Connection, ids: Collection[str]) -> dict[str, 
 
 
 def find_needed_lookups(conn: Connection) -> NeededLookups:
-    """Check in one query whether anything is down, has a deadline, is failing or has parents."""
+    """Check in one query which kinds of rows the store has at all."""
     return NeededLookups(*conn.execute(_ANY).one())
 
 

@@ -40,7 +40,9 @@ class UndoneReader:
         versions = [(count.job_id, count.job_version) for count in counts]
         jobs = self._cache.load(self._conn, statements, versions)
         items = {
-            job.id: undone_item(job, count.entries, count.listed, policy, self._now)
+            job.id: undone_item(
+                job, count.entries, count.listed, policy, self._now, is_quiet=count.is_quiet
+            )
             for count in counts
             if (job := jobs.get(count.job_id))
         }

@@ -118,6 +118,7 @@ def change_job(
     cancel_waiting: Reason | None = None,
     closing: Sequence[Execution] = (),
     owed: bool | None = None,
+    is_bulk: bool = False,
     now: Millis,
     audit: Sequence[AuditEntry] = (),
 ) -> Sequence[Execution] | None:
@@ -131,6 +132,7 @@ def change_job(
         cancel_waiting=cancel_waiting,
         closing=closing,
         owed=owed,
+        is_bulk=is_bulk,
         now=now,
         audit=audit,
     )
@@ -325,11 +327,14 @@ def _record_status(tx: Transaction, edit: _Edit) -> None:
     elif job.status is JobStatus.PAUSED:
         by_rule = any(pausing_rule(entry.actor) for entry in write.audit)
         # The pause was planned a moment ago, and no run records a time that has passed since.
-        begin_pause(tx, job, min(now, job.updated_at), by_rule=by_rule, owed=write.owed)
+        began_at = min(now, job.updated_at)
+        begin_pause(tx, job, began_at, by_rule=by_rule, owed=write.owed, is_bulk=write.is_bulk)
     elif before.status is JobStatus.PAUSED:
         finish_pause(tx, job, edit.old.paused_until, now)
     if job.status is JobStatus.DELETED:
         tx.periods.note(job.id, (), now)
+    elif job.status is not before.status:
+        tx.periods.note_status(job.id, now)
 
 
 def _update_alerts(tx: Transaction, edits: Sequence[_Edit]) -> None:

@@ -120,7 +120,8 @@ def record_transitions(
     )
     for monitor, before, step in steps:
         if before.health is not step.state.health and step.state.health is Health.PAUSED:
-            save_pause(tx.conn, monitor.id, Pause(step.state.since, None, by_rule=False))
+            pause = Pause(step.state.since, None, by_rule=False, is_bulk=step.is_bulk_pause)
+            save_pause(tx.conn, monitor.id, pause)
         elif before.health is not step.state.health and before.health is Health.PAUSED:
             end_pause(tx.conn, monitor.id, step.state.since)
     found = [signal for _, _, step in steps for signal in (*step.signals, *step.warnings)]

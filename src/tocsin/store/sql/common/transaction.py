@@ -19,6 +19,7 @@ from tocsin.domain.instant import FOREVER, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Pause
 from tocsin.store.port.operations import Operation
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
@@ -127,11 +128,22 @@ class PeriodWork:
     """The scheduled runs whose wait for their parents is over."""
     warnings: dict[str, Problem] = field(default_factory=dict)
     """By job id, the warning about new entries, to be sent unless the job is in an incident."""
+    new_statuses: set[str] = field(default_factory=set)
+    """The ids of the jobs whose status has changed."""
+    ended_pauses: dict[str, Pause] = field(default_factory=dict)
+    """By job id, the last part of the pause that has ended."""
+    has_latest_entries: bool = False
+    """Whether the list was seen to have the latest time of any untracked job."""
 
     def note(self, job_id: str, keys: Iterable[PeriodKey], now: Millis) -> None:
         """Note periods whose state has changed. Without any, note the deletion of their job."""
         self.now = max(self.now, now)
         self.changed.setdefault(job_id, set()).update(keys)
+
+    def note_status(self, job_id: str, now: Millis) -> None:
+        """Note that a job's status has changed."""
+        self.now = max(self.now, now)
+        self.new_statuses.add(job_id)
 
 
 @dataclass(slots=True)

@@ -18,6 +18,7 @@ from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.starts import PastSchedule, find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import (
     BY_OVERLAP,
+    LEFT_TO_NEXT_RUN,
     Cause,
     Evidence,
     Period,
@@ -68,6 +69,7 @@ def load_periods(
     *,
     for_children: bool,
     list_unstarted: Callable[[Job], Collection[PeriodKey]],
+    is_tracked: Callable[[Job, PeriodKey], bool],
     upgraded_at: Callable[[], Millis],
     now: Millis,
     summary: JobSummary = UNKNOWN,
@@ -100,7 +102,11 @@ def load_periods(
         _add_causes_of_missing_runs(conn, job, evidence, orphans, now)
         for key in set(list_unstarted(job)).intersection(orphans):
             evidence[key] = replace(evidence[key], unplanned=True)
-    _add_causes_of_drops(conn, job, evidence, [key for key in undecided if key.is_regular])
+    scheduled = [key for key in undecided if key.is_regular]
+    _add_causes_of_drops(conn, job, evidence, scheduled)
+    for key in scheduled:
+        if any(run.reason in LEFT_TO_NEXT_RUN for run in evidence[key].runs):
+            evidence[key] = replace(evidence[key], is_tracked=is_tracked(job, key))
     narrowed = [run for run in runs if run.is_narrowed]
     for key in undecided:
         period = derive_period(job, key, evidence[key])

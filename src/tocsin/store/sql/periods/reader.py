@@ -16,12 +16,15 @@ from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
+from tocsin.domain.periods.bulk_pauses import BULK_PAUSE_FORMAT, is_bulk_pause
 from tocsin.domain.periods.doubts import add_doubts
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
+from tocsin.domain.periods.inputs import skip_times_without_input
 from tocsin.domain.periods.marks import Mark, Pause
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.starts import PastSchedule, find_former_timezone
 from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.periods.tracking import tracks_schedule
 from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.runners.model import Runner
@@ -58,9 +61,9 @@ from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, jobs
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
 from tocsin.store.sql.nodes.formats import load_format, load_upgrade_time
-from tocsin.store.sql.periods.entries import list_entry_keys, list_keys_of_jobs
+from tocsin.store.sql.periods.entries import list_entry_keys, list_keys_of_jobs, load_latest_entries
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
-from tocsin.store.sql.periods.marks import load_marks, load_pauses
+from tocsin.store.sql.periods.marks import load_marks, load_pauses, load_present_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules_of_jobs
 from tocsin.store.sql.periods.summaries import UNKNOWN, JobSummary, load_summaries
 from tocsin.store.sql.runners.rows import load_namespace_runners
@@ -105,11 +108,13 @@ class SqlPeriodReader(PeriodReader):
         self._children: dict[tuple[str, int], Sequence[Job]] = {}
         self._results: dict[tuple[str, Need], bool] = {}
         self._entries: dict[str, Sequence[PeriodKey]] = {}
+        self._latest_entries: dict[str, PeriodKey | None] = {}
         self._runners: dict[str, Sequence[Runner]] = {}
         self._hooks: dict[str, bool] = {}
         self._monitors: dict[tuple[str, Schedule | None], MonitorResults] = {}
         self._summaries: dict[str, JobSummary] = {}
         self._jobs: dict[str, Job] = {}
+        self._tracked: dict[str, bool] = {}
 
     @override
     def preload(self, job_ids: Collection[str]) -> None:
@@ -135,9 +140,8 @@ class SqlPeriodReader(PeriodReader):
     ) -> dict[PeriodKey, Period]:
         known = self._periods.setdefault((job.id, for_children), {})
         if missing := [key for key in keys if key not in known]:
-            known |= add_doubts(
-                self, job, self.derive_periods(job, missing, for_children=for_children)
-            )
+            derived = self.derive_periods(job, missing, for_children=for_children)
+            known |= add_doubts(self, job, skip_times_without_input(self, job, derived))
         return {key: known[key] for key in keys}
 
     @override
@@ -154,6 +158,7 @@ class SqlPeriodReader(PeriodReader):
             runs,
             for_children=for_children,
             list_unstarted=self._list_unstarted,
+            is_tracked=self._is_tracked,
             upgraded_at=self.upgraded_at,
             now=self.now,
             summary=self._summarize(job.id),
@@ -165,6 +170,12 @@ class SqlPeriodReader(PeriodReader):
             ):
                 periods[key] = replace(period, former_timezone=zone)
         return periods
+
+    def _is_tracked(self, job: Job, key: PeriodKey) -> bool:
+        """Whether a scheduled time matters. An entry does even if the job is untracked now."""
+        if job.id not in self._tracked:
+            self._tracked[job.id] = tracks_schedule(self, job)
+        return self._tracked[job.id] or key in self.list_entries(job)
 
     @override
     def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
@@ -225,10 +236,25 @@ class SqlPeriodReader(PeriodReader):
         return load_pauses(self._conn, subject_id, first, last)
 
     @override
+    def find_bulk_pauses(self, began: Mapping[str, Millis]) -> set[str]:
+        upgraded_at = self.now
+        if self.has_format(BULK_PAUSE_FORMAT):
+            upgraded_at = load_upgrade_time(self._conn, BULK_PAUSE_FORMAT)
+        pauses = load_present_pauses(self._conn, began).items()
+        return {key for key, pause in pauses if is_bulk_pause(pause, began[key], upgraded_at)}
+
+    @override
     def list_entries(self, job: Job) -> Sequence[PeriodKey]:
         if job.id not in self._entries and self._summarize(job.id).has_entries:
             self._entries[job.id] = list_entry_keys(self._conn, job.id)
         return self._entries.get(job.id, [])
+
+    @override
+    def find_latest_entry(self, job: Job) -> PeriodKey | None:
+        if job.id not in self._latest_entries and self.list_entries(job):
+            ids = self._entries.keys() - self._latest_entries.keys()
+            self._latest_entries |= dict.fromkeys(ids) | load_latest_entries(self._conn, ids)
+        return self._latest_entries.get(job.id)
 
     @override
     def preload_entries(self, job_ids: Collection[str], limit: int) -> None:
@@ -290,6 +316,12 @@ class SqlPeriodReader(PeriodReader):
         if self._summarize(job.id).latest_run < first:
             return []
         return load_triggered_runs(self._conn, job.id, first, last)
+
+    @override
+    def list_successes(self, job: Job, first: Millis) -> Sequence[Execution]:
+        if self._summarize(job.id).latest_run < first:
+            return []
+        return load_newest_successes(self._conn, job.id, first)
 
     @override
     def load_inputs(self, run: Execution) -> Execution:

@@ -123,6 +123,7 @@ def _load_period_without(
         ended,
         for_children=False,
         list_unstarted=lambda _: [],
+        is_tracked=lambda *_: False,  # The window of a later run makes up for a dropped one.
         upgraded_at=reader.upgraded_at,
         now=reader.now,
     )[key]

@@ -2,7 +2,7 @@
 
 from sqlalchemy import BigInteger, Boolean, Column, Index, Table, Text
 
-from tocsin.store.sql.common.columns import Id, Name, metadata
+from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
 past_schedules = Table(
     "past_schedules",
@@ -23,6 +23,7 @@ past_pauses = Table(
     Column("by_rule", Boolean, nullable=False),
     Column("owed", Boolean),
     Column("review_at", BigInteger),
+    Column("is_bulk", Boolean),
     sqlite_with_rowid=False,
 )
 
@@ -52,7 +53,8 @@ undone_periods = Table(
     Column("variant", Name, primary_key=True),
     Column("namespace", Name, nullable=False),
     Column("listed_at", BigInteger, nullable=False),
-    Column("paused_at", BigInteger),  # `Period.owed_since`: equal for the entries of one range.
+    Column("paused_at", BigInteger),  # Set if a pause caused it; equal for those of one range.
+    Column("is_latest", Boolean),  # True if it is listed only as an untracked job's latest time.
     sqlite_with_rowid=False,
 )
 Index(
@@ -60,6 +62,8 @@ Index(
     *undone_periods.c["namespace", "fire_time", "job_id", "trigger_id", "variant"],
 )
 Index("undone_periods_listed", undone_periods.c.listed_at)
+LATEST = "is_latest"
+partial_index("undone_periods_latest", undone_periods.c.job_id, where=LATEST)
 
 # Retention keeps the executions of these periods, so that an entry on the list can be repaired.
 # Each entry has a row for its own period, and one for each period of a parent that it needs.

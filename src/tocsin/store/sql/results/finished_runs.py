@@ -33,6 +33,7 @@ from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.results.extra_runs import flag_latest_periods_for_check
 from tocsin.store.sql.results.failure_handlers import trigger_handlers
 from tocsin.store.sql.results.job_health import update_job_health
+from tocsin.store.sql.results.latest_times import update_latest_entries
 from tocsin.store.sql.results.undone_work import (
     update_list,
     warn_of_incomplete_parents,
@@ -78,6 +79,7 @@ def record_outcomes(
     shorten_gaps(conn, runs, now)
     append_results(conn, tx.statements, runs, cached)
     lookups = find_needed_lookups(conn) if ended.results else NeededLookups()
+    tx.periods.has_latest_entries |= lookups.latest_entries
     if lookups.parents or len(ended.results) < len(runs):
         note_changed_runs(tx, [run for run in runs if run.finished_at is not None], now)
     update_job_health(tx, ended, lookups, limits, now)
@@ -98,6 +100,7 @@ def finish_transaction(
     changes = None if tx.dependencies is None else update_children(tx, tx.dependencies)
     tx.write_counters()
     update_list(tx)
+    update_latest_entries(tx)
     if tx.periods.released:
         warn_of_incomplete_parents(tx)
     update_incidents(tx)
