@@ -1,5 +1,7 @@
 """A bulk action names what it touches, and Undo restores the earlier state or is not offered."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -42,30 +44,45 @@ def test_all_matches_are_paused_and_resumed_within_the_rate_limit(visit, start_n
 
 @pytest.mark.parametrize("kind", ["job", "monitor"])
 def test_hidden_rows_and_those_left_alone_are_named(visit, node, kind):
-    create(node, kind, ["held", "running"])
+    create(node, kind, ["held", "parked", "running"])
     create(node, kind, ["imported"], status="paused")
-    node.post(f"/{kind}s/held/pause", expect=200)
+    node.post(f"/{kind}s:pause", {f"{kind}s": ["held"], "note": "New disks"}, expect=200)
+    node.post(f"/{kind}s/parked/pause", {"note": "Ask the bank"}, expect=200)
     look = visit()
     page = look.open(f"/{kind}s")
-    for name in ("held", "running", "imported"):
+    for name in ("held", "parked", "running", "imported"):
         page.get_by_label(f"Select {name}", exact=True).check()
     page.get_by_role("searchbox").fill("imported")
     expect(page.get_by_role("region", name="Bulk actions")).to_contain_text(
-        "2 hidden by the filter"
+        "3 hidden by the filter"
     )
     dialog = ask(page, "Resume")
-    expect(dialog).to_contain_text("although the filter hides them: held")
+    expect(dialog).to_contain_text(re.compile(r"hides them: held, paused \w+ ago: “New disks”"))
+    expect(dialog).to_contain_text(re.compile(r"bulk pause\): parked, paused .* “Ask the bank”"))
     expect(dialog).to_contain_text("Left alone (not paused): running")
     expect(dialog).to_contain_text("still do its work): imported")
     assert look.violations() == []
     dialog.get_by_role("button", name=f"Resume 1 {kind}").click()
     expect(page.get_by_text("held resumed")).to_be_visible()
-    assert list_paused(node, kind) == {"imported"}
+    assert list_paused(node, kind) == {"imported", "parked"}
 
     ask(page, "Resume").get_by_label("Resume those too").check()
-    dialog.get_by_role("button", name=f"Resume 1 {kind}").click()
-    expect(page.get_by_text("imported resumed")).to_be_visible()
+    dialog.get_by_role("button", name=f"Resume 2 {kind}s").click()
+    expect(page.get_by_text(f"2 {kind}s resumed")).to_be_visible()
     assert list_paused(node, kind) == set()
+
+
+def test_a_pause_with_an_end_takes_in_those_that_would_wake_sooner(visit, node):
+    create(node, "job", ["brief"])
+    node.post("/jobs/brief/pause", {"until": "1h"}, expect=200)
+    page = visit(timezone_id="UTC").open("/jobs")
+    page.get_by_label("Select brief").check()
+    dialog = ask(page, "Pause")
+    expect(dialog).to_contain_text("Left alone (paused already): brief")
+    dialog.get_by_label("Until").fill("2099-01-08T08:00")
+    dialog.get_by_role("button", name="Pause 1 job").click()
+    expect(page.get_by_text("brief paused")).to_be_visible()
+    assert node.get("/jobs/brief")["paused_until"] == "2099-01-08T08:00:00Z"
 
 
 def test_what_is_refused_after_the_preview_is_named(visit, node):

@@ -9,6 +9,7 @@ import { Loading } from "../components/Loading";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize, count, describeSelection } from "../lib/text";
+import { formatDuration } from "../lib/time";
 import type { BulkKind } from "../plan/reading";
 import { READ_ONCE } from "../work/requests";
 import { type Times, TimesChoice } from "../work/TimesChoice";
@@ -21,6 +22,8 @@ export interface Row {
   status: string;
   delivery?: string;
 }
+
+type NamedRow = Row & Pick<Outcome, "pause">;
 
 export interface BulkRequest {
   kind: BulkKind;
@@ -57,25 +60,28 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
   const [note, setNote] = useState("");
   const [times, setTimes] = useState<Times>("owed");
   const byId = new Map(rows.map((row) => [row.id, row]));
+  const isPast = until !== "" && Date.parse(until) <= serverTime.now();
+  // A pause with an end also concerns those whose pause would end sooner.
+  const end = until && !isPast ? { until } : {};
   const preview = useQuery({
     ...READ_ONCE,
-    queryKey: ["bulk", kind, action, force],
+    queryKey: ["bulk", kind, action, force, end],
     queryFn: async () => {
       const ended = rows.filter((row) => hasEnded(row, action));
       const ids = rows.filter((row) => !hasEnded(row, action)).map((row) => row.id);
       const outcomes: Outcome[] =
         action === "run"
           ? ids.map((ref) => ({ ref, reason: null }))
-          : await changeList(kind, action, ids, { force }, true);
+          : await changeList(kind, action, ids, { force, ...end }, true);
       return [...outcomes, ...ended.map(({ id, status }) => ({ ref: id, reason: status }))];
     },
     placeholderData: keepPreviousData,
   });
   const expected: Outcome[] = preview.data ?? [];
   const rowsOf = (outcomes: readonly Outcome[]) =>
-    outcomes.flatMap(({ ref, reason, name }) => {
+    outcomes.flatMap(({ ref, reason, name, pause }) => {
       const row = byId.get(ref);
-      return reason === null && row ? { ...row, name: name ?? row.name } : [];
+      return reason === null && row ? { ...row, name: name ?? row.name, pause } : [];
     });
   const touched = rowsOf(expected);
   const owes = expected.some((outcome) => outcome.owesTimes);
@@ -111,7 +117,6 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
   }
   const unseen = touched.filter((row) => hidden.has(row.id));
   const harmful = touched.filter((row) => action === "run" && row.delivery === "at_most_once");
-  const isPast = until !== "" && Date.parse(until) <= serverTime.now();
   return (
     <form
       className="grid"
@@ -132,7 +137,7 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
           onChange={(event) => setForce(event.currentTarget.checked)}
         />
       )}
-      {action === "pause" && touched.length > 0 && (
+      {action === "pause" && (
         <>
           <InstantInput
             label="Until"
@@ -175,13 +180,33 @@ function hasEnded({ status }: Row, action: BulkRequest["action"]): boolean {
   return ["cancelled", "retired"].includes(status) || (status === "completed" && action !== "run");
 }
 
-function Names({ label, rows }: { label?: string; rows: readonly Row[] }) {
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (!groups.get(key)?.push(item)) groups.set(key, [item]);
+  }
+  return groups;
+}
+
+function Names({ label, rows }: { label?: string; rows: readonly NamedRow[] }) {
   if (rows.length === 0) return null;
+  const now = serverTime.now();
+  const byPause = groupBy(rows, ({ pause }) => {
+    if (!pause) return "";
+    const age = `paused ${formatDuration(now - Date.parse(pause.since))} ago`;
+    return pause.note ? `${age}: “${pause.note}”` : age;
+  });
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: A long list scrolls.
     <p className="bulk-names wrap" tabIndex={0}>
       {label && <strong>{label}: </strong>}
-      {rows.map((row) => row.name).join(", ")}
+      {[...byPause].map(([pause, own]) => (
+        <span key={pause} className={pause ? "bulk-pause" : undefined}>
+          {own.map((row) => row.name).join(", ")}
+          {pause && <span className="dim">, {pause}</span>}
+        </span>
+      ))}
     </p>
   );
 }
@@ -191,13 +216,11 @@ function LeftAlone(props: {
   outcomes: readonly Outcome[];
   rows: ReadonlyMap<string, Row>;
 }) {
-  const byReason = new Map<string, Row[]>();
-  for (const { ref, reason } of props.outcomes) {
+  const left = props.outcomes.flatMap(({ ref, reason, pause }) => {
     const row = props.rows.get(ref);
-    if (reason === null || !row) continue;
-    if (!byReason.get(reason)?.push(row)) byReason.set(reason, [row]);
-  }
-  return [...byReason].map(([reason, rows]) => (
+    return reason !== null && row ? { ...row, pause, reason } : [];
+  });
+  return [...groupBy(left, ({ reason }) => reason)].map(([reason, rows]) => (
     <Names key={reason} label={`${props.title} (${reason})`} rows={rows} />
   ));
 }

@@ -18,6 +18,8 @@ export interface Outcome {
   isRefused?: boolean;
   needsForce?: boolean;
   owesTimes?: boolean;
+  /** Its present pause, in the dry run of a resume. */
+  pause?: ListedJobOut["pause"];
 }
 
 const BATCH = 500;
@@ -65,15 +67,21 @@ function readOutcome(
   action: ListAction,
   dryRun: boolean,
 ): Outcome {
-  const { ref, problem, changed, warnings = [] } = item;
+  const { ref, problem, changed, pause, warnings = [] } = item;
   if (problem) {
     const reason = problem.status === 404 ? "no longer exists" : problem.detail;
-    return { ref, reason, isRefused: true, needsForce: problem.code === "needs_force" };
+    return { ref, reason, pause, isRefused: true, needsForce: problem.code === "needs_force" };
   }
   const name = (item.job ?? item.monitor)?.name;
   const subject = `${item.job ? "job" : "monitor"} ${name}`;
   for (const warning of dryRun ? [] : warnings) requestContext.onWarning(`${subject}: ${warning}`);
-  return { ref, name, reason: changed ? null : AS_WANTED[action], owesTimes: item.owes_times };
+  return {
+    ref,
+    name,
+    pause,
+    reason: changed ? null : AS_WANTED[action],
+    owesTimes: item.owes_times,
+  };
 }
 
 /** Triggers jobs. Each run is a write, so this waits for the rate limit. */

@@ -70,7 +70,7 @@ export function policySummary({ overlap, misfire, delivery }: JobForm): string {
 const IMPORTANCE: Record<Importance, { label: string; help: string; helpOnce: string }> = {
   automatic: {
     label: "Let Tocsin decide",
-    help: "Failed runs are listed as undone work if the job's definition shows that each one matters, as for a monthly job.",
+    help: "Every failed run is listed as undone work if the definition shows that each matters, as when the job sends its time. Otherwise only the latest is, if the job runs hourly or less often.",
     helpOnce: POLICY_HELP.trackOnce.every,
   },
   latest: {

@@ -6,6 +6,7 @@ import { messageOf } from "../api/problem";
 import { executionQuery } from "../api/queries";
 import type { JobOut, UndoneOut, WarningOut } from "../api/schema";
 import { lastError, NextAttempt } from "../components/NextAttempt";
+import { RetryNow } from "../components/RetryNow";
 import { useTicking } from "../components/Time";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { unmetNames } from "../dependencies/parents";
@@ -82,9 +83,12 @@ export function JobProblemPanel({
         problem.repairable && <WorkButton action="repair" jobs={[job]} of={job.name} primary />
       }
       otherActions={
-        Boolean(undone?.total) && (
-          <WorkButton action="mark" subjects={[subject]} of={`runs of ${job.name}`} />
-        )
+        <>
+          {retrying && <RetryNow run={retrying} />}
+          {Boolean(undone?.total) && (
+            <WorkButton action="mark" subjects={[subject]} of={`runs of ${job.name}`} />
+          )}
+        </>
       }
     >
       {retrying && (
@@ -132,7 +136,7 @@ function Undone({ job, problem: { undone, undoneError, toRepair, run, waiting } 
   const lost = later.filter((entry) => !held.includes(entry));
   const namesOf = (runs: typeof later) =>
     abbreviateList([...new Set(runs.map(({ job_name }) => job_name))]);
-  // The list has only tracked work, but an untracked job's latest run can be repaired too.
+  // A poll's latest run is not listed, but it can be repaired too.
   const unlisted = own.filter(({ period }) =>
     period.executions.every(({ id }) => id !== run && id !== waiting?.id),
   );

@@ -287,6 +287,8 @@ export const POLICY_HELP = {
       "Each run that fails or is lost stays under “Undone work” until it is repaired or marked.",
     latest: "The next success makes up for earlier failures, as for a backup or a poll.",
   },
+  trackRecurring:
+    "The next success makes up for earlier failures. Until then, a job that runs hourly or less often has its latest run under “Undone work”.",
   trackOnDemand:
     "A failed run with parameters or a body stays under “Undone work”. The next success makes up for any other.",
   trackOnce: {
@@ -310,6 +312,7 @@ export const POLICY_HELP = {
 export function describeTracking(kind: string, own: string, applied = own): string {
   const isOnce = kind === "at";
   if (kind === "on_demand" && !own && applied === "latest") return POLICY_HELP.trackOnDemand;
+  if (kind !== "at" && !own && applied === "latest") return POLICY_HELP.trackRecurring;
   if (isOnce && own === "latest") return POLICY_HELP.trackOnce.dispensable;
   return POLICY_HELP[isOnce ? "trackOnce" : "track"][(own || applied) as "every"] ?? "";
 }

@@ -3,6 +3,7 @@ import { Link } from "react-router";
 import { api, unwrap } from "../api/client";
 import { lastError, NextAttempt } from "../components/NextAttempt";
 import { Panel } from "../components/Panel";
+import { RetryNow } from "../components/RetryNow";
 import { jobPath } from "../lib/paths";
 
 const MAX_RUNS = 3;
@@ -32,6 +33,7 @@ export function Retries() {
                 {lastError(run)}; <NextAttempt run={run} />
               </div>
             </div>
+            <RetryNow run={run} />
           </li>
         ))}
         {runs.length > MAX_RUNS && (

@@ -11,6 +11,7 @@ import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { NextAttempt } from "../components/NextAttempt";
 import { Panel } from "../components/Panel";
+import { RetryNow } from "../components/RetryNow";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
 import { showFailure } from "../components/Toasts";
@@ -357,6 +358,7 @@ function Actions({ execution }: { execution: ExecutionOut }) {
         History
       </Button>
       <WorkActions execution={execution} />
+      <RetryNow run={execution} />
       {live && (
         <Guarded reason={refusal("cancel")}>
           {(disabled) => (

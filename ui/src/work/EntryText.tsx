@@ -25,7 +25,7 @@ export function EntryText({
       <span className="dim wrap">
         {period.trigger_id && "Started on demand. "}
         {range
-          ? `The job was paused, and owes ${count(range.count, "run")}.`
+          ? `The job was paused for ${count(range.count, "run")}. No call was made.`
           : !brief && describePeriod(period)}{" "}
         {formatParams(period)}
       </span>

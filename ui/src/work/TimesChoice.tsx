@@ -4,7 +4,7 @@ import "./work.css";
 
 export type Times = NonNullable<JobPauseIn["times"]>;
 
-/** Whether the scheduled times in a pause are owed or skipped. */
+/** Whether the scheduled times in a pause are listed as undone work, or skipped. */
 export function TimesChoice({
   value,
   onChange,
@@ -21,8 +21,8 @@ export function TimesChoice({
       <div className="work-options">
         <Radio
           value="owed"
-          label="Owed"
-          description="They are listed as undone work, to run or skip when you resume."
+          label="Listed as undone work"
+          description="You run or skip them when you resume."
         />
         <Radio value="skipped" label="Skipped" description="They are not wanted." />
       </div>

@@ -11,6 +11,7 @@ const POLL_INTERVAL_MS = 200;
  * moment, so this watches it briefly before it calls that a wait.
  */
 export async function describeStart(client: QueryClient, job: JobOut, created: ExecutionOut) {
+  if (created.next_attempt) return "has a run that is being retried";
   let run = created;
   for (let polls = 0; polls < MAX_POLLS && !(run.finished_at || hasStarted(job, run)); polls++) {
     await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));

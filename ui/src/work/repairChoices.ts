@@ -18,6 +18,7 @@ export interface RepairChoices {
 /** The most jobs whose periods get checkboxes. One request repairs 51, with their relatives. */
 const MAX_JOBS = 35;
 const CONCURRENCY = 5;
+const ALL_TIMES = { from: "2000-01-01" };
 
 /** Returns the periods to choose from, or only the jobs, if these must be repaired in batches. */
 export async function loadRepairChoices(
@@ -62,8 +63,9 @@ function preselect(choices: readonly RepairChoiceOut[], picked?: Entry): Entry[]
 }
 
 async function searchChain(job: Named) {
-  // A repair of everything may be refused, for its size or reach, where a selection is not.
-  const { choices, steps, remaining } = await previewRepair(job.id, {}).catch(() =>
+  // Only a range finds the earlier failures. It may be refused, for its size or reach, where a
+  // selection is not.
+  const { choices, steps, remaining } = await previewRepair(job.id, ALL_TIMES).catch(() =>
     previewRepair(job.id, { periods: [] }),
   );
   const open = [...steps.flatMap(entriesOf), ...remaining].filter(({ period }) =>
