@@ -77,7 +77,7 @@ async def test_the_plan_shows_the_pause_and_that_a_tracked_job_owes_its_times(ap
     paused = [own | {"status": "Paused"} for own in jobs]
     steps = (await send(api.client, "apply", owner="shop", jobs=paused))["steps"]
     assert steps[0]["differences"] == [{"field": "status", "before": "active", "after": "paused"}]
-    assert ["owes" in step.get("warning", "") for step in steps] == [True, False]
+    assert ["undone work" in step.get("warning", "") for step in steps] == [True, False]
     assert "file set shop" in str(await api.get(f"{API}/jobs/a/pause"))
 
 

@@ -12,6 +12,7 @@ import pytest
 from tests.api.harness import JOBS, serving
 from tests.integration.released.releases import read
 from tests.support.build import DAY, NOW
+from tocsin.domain.instant import format_instant
 from tocsin.store.sqlite import SqliteStore, migrate
 
 
@@ -31,14 +32,15 @@ async def api(tmp_path):
 @pytest.mark.parametrize(
     ("parent", "statuses"), [("load", ["not_done"] * 30), ("deploy", ["done", "not_done"])]
 )
-async def test_the_grid_shows_them_and_a_plain_repair_takes_them(api, parent, statuses):
+async def test_the_grid_shows_them_and_a_repair_of_their_dates_takes_them(api, parent, statuses):
     await api.store.review_undone(now=api.clock.now)
     assert (await api.get("/api/v1/undone"))["total"] == 0
     assert not await api.store.list_undone_warnings()
     rows = (await api.get(f"{JOBS}/{parent}/periods:grid"))["rows"]
     shown = [[cell and cell["status"] for cell in row["cells"]] for row in rows]
     assert shown == [["done"] * len(statuses), statuses]
-    plan = (await api.ask("POST", f"{JOBS}/{parent}/repairs", status=202)).json()
+    since = {"from": format_instant(NOW - DAY)}
+    plan = (await api.ask("POST", f"{JOBS}/{parent}/repairs", status=202, json=since)).json()
     assert plan["total"] == statuses.count("not_done")
 
 
