@@ -170,6 +170,8 @@ class Repair:
     """Whether a limit has left open periods to another repair."""
     other_entries: Sequence[Entry] = ()
     """The chain's further undone work, which runs only if it is selected."""
+    under_way: Sequence[Entry] = ()
+    """The missing work that a run is already trying again."""
     warnings: Sequence[str] = field(default=(), compare=False)
     """The server's warnings about the request that returned this."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
@@ -184,6 +186,7 @@ class Repair:
             remaining=tuple(map(RemainingPeriod.of, data["remaining"])),
             more=data["more"],
             other_entries=tuple(map(Entry.of, data.get("other_entries", ()))),
+            under_way=tuple(map(Entry.of, data.get("under_way", ()))),
             warnings=warnings_of(data),
             data=dict(data),
         )

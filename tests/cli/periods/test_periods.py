@@ -11,7 +11,7 @@ import pytest
 
 from tests.support.postgres.postgres import new_database
 from tests.support.processes.cluster import ClusterNode, PostgresRows
-from tests.support.processes.process import KEY, Tocsin
+from tests.support.processes.process import KEY, Tocsin, wait_until
 from tests.support.scale import sampled
 from tests.unit.cli.fake_api import Answer, serving_fake
 from tocsin.client import Client, Conflict, Invalid
@@ -205,6 +205,23 @@ def test_the_library_lists_periods_and_repairs_them(server, shell, target):
         shell.run("pools", "set", "db", "--concurrency", "1")
         assert [step.state for step in client.repairs.wait(repair, timeout=60)] == ["succeeded"] * 2
         assert client.repairs.preview("dump").total == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_mended", [True, False])
+def test_a_repair_waits_for_work_that_is_being_tried_again(shell, target, is_mended):
+    target.on("POST", "/sync", Answer({}, status=503))
+    shell.run(
+        *("jobs", "create", "sync", "--on-demand", "--url", f"{target.url}/sync"),
+        *("--max-attempts", "2", "--retry-initial", "4s"),
+    )
+    shell.run("jobs", "trigger", "sync")
+    wait_until(lambda: "for its retry" in shell.run("jobs", "periods", "sync"), "the retry waits")
+    if is_mended:
+        target.on("POST", "/sync", {})
+    shown = shell.run("jobs", "repair", "sync", "--wait", status=0 if is_mended else 1)
+    assert shown.startswith("nothing to start\n\nBeing tried again: 1 period\n")
+    assert target.calls() == ["POST /sync"] * 2
 
 
 def test_undone_work_is_shown_until_it_is_marked(shell, target):

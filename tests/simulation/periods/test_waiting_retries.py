@@ -133,3 +133,29 @@ async def test_a_second_click_during_the_attempt_starts_nothing(site):
     assert (status, problem["code"]) == (409, "not_final")
     await asyncio.sleep(RETRIES)
     assert site.successes("mailing") == [NIGHT]
+
+
+@table(
+    ("is_early", "query", "answer"),
+    {
+        "a second click": (True, "", (409, "already_retried")),
+        "a button that is out of date": (False, "?refuse_repeat=true", (409, "repeats_work")),
+        "a repeat that is asked for": (True, "?repeat=true", (202, None)),
+    },
+)
+@story
+async def test_a_request_after_the_retry_has_succeeded(site, is_early, query, answer):
+    path = f"/executions/{(await begin(site, 'schedule'))['id']}/retry"
+    await (site.act(path) if is_early else asyncio.sleep(RETRIES))
+    status, found = await site.send("POST", path + query)
+    await asyncio.sleep(5)
+    assert (status, found.get("code")) == answer
+    assert len(site.successes("mailing")) == (2 if status == 202 else 1)
+
+
+@story
+async def test_a_repair_names_the_work_whose_retry_waits(site):
+    await begin(site, "schedule")
+    found = await site.send("POST", "/jobs/mailing/repairs:preview", {})
+    (entry,) = found[1]["under_way"]
+    assert (found[1]["total"], entry["period"]["description"]) == (0, "A run waits for its retry.")

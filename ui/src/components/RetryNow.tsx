@@ -3,6 +3,7 @@ import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { jobMutations } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { confirmRepeat } from "../work/confirmRepeat";
 import { refreshWork } from "../work/requests";
 import { Guarded } from "./Guarded";
 import { showFailure } from "./Toasts";
@@ -12,7 +13,7 @@ export function RetryNow({ run, onStarted }: { run: ExecutionOut; onStarted?: ()
   const client = useQueryClient();
   const { refusal } = useSession();
   const retry = useMutation({
-    mutationFn: () => jobMutations.retry(run.id),
+    mutationFn: () => confirmRepeat((onRepeat) => jobMutations.retry(run.id, onRepeat)),
     onSuccess: onStarted,
     onError: (error) => showFailure(`${run.job_name} was not retried`, error),
     onSettled() {

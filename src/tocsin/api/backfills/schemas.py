@@ -171,6 +171,10 @@ class RepairOut(TypedDict):
         list[PeriodOfJobOut],
         Field(description="The chain's further undone work, which runs only if it is selected."),
     ]
+    under_way: Annotated[
+        list[PeriodOfJobOut],
+        Field(description="Without a selection, the missing work that a run is trying again."),
+    ]
     choices: Annotated[
         list[RepairChoiceOut],
         Field(
@@ -233,6 +237,7 @@ def repair_json(repair: RequestedRepair) -> RepairOut:
         ],
         "other_entries_total": len(others := plan.other_entries),
         "other_entries": list(map(entry_json, others[:MAX_REMAINING])),
+        "under_way": list(map(entry_json, plan.under_way[:MAX_REMAINING])),
         "choices": [
             {**entry_json(choice.entry), "preselected": choice.is_preselected}
             for choice in plan.choices[:MAX_REMAINING]

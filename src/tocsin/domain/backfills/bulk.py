@@ -9,7 +9,7 @@ from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import DoubtKind, Period, Status
 
 IN_PROGRESS = "A run is in progress, or waits to start."
-NEEDS_CHECK = "The state is Check, so the work may be done."
+NEEDS_CHECK = "The state is Check, so the work may be done, or no longer wanted."
 BEING_REPLACED = "A later run is under way, and makes up for it."
 _BEING_REPAIRED = "A repair is already under way."
 _REPAIR_MAY_HAVE_WORKED = "An earlier repair may have done the work. Check it, and repair it alone."

@@ -7,7 +7,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.latest_time import is_being_replaced, is_latest_missing
 from tocsin.domain.periods.parents import NeedStatus, check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Period, Status
+from tocsin.domain.periods.state import Cause, Period, Status
 from tocsin.domain.periods.tracking import Entry, find_latest_period
 
 
@@ -35,6 +35,18 @@ def list_choices(reader: PeriodReader, chain: Sequence[Job]) -> list[Choice]:
                 is_wanted = is_missing and is_certain and not is_being_replaced(reader, job, period)
                 choices.append(Choice(Entry(job, period), is_listed, is_wanted, is_missing))
     return choices
+
+
+def list_under_way(reader: PeriodReader, chain: Sequence[Job]) -> list[Entry]:
+    """Return the missing work that a run is trying again: entries, and failing latest periods."""
+    found = []
+    for job in chain:
+        listed, latest = set(reader.list_entries(job)), find_latest_period(reader, job)
+        is_failing = latest is not None and any(run.attempts for run in latest.runs)
+        keys = listed | {latest.key} if latest and is_failing else listed
+        periods = reader.load_periods(job, sorted(keys)).values()
+        found += (Entry(job, own) for own in periods if own.reason is Cause.RUNNING)
+    return found
 
 
 def offer_ancestors(

@@ -57,3 +57,8 @@ def start_retry_early(waiting: Execution, now: Millis) -> Execution | None:
     number = len(waiting.attempts) + 1
     context = update_context(waiting.context, early_attempt=number, retry_at=retry_at)
     return replace(waiting, available_at=now, context=context)
+
+
+def was_started_early(run: Execution) -> bool:
+    """Whether a request has brought a run's last attempt forward."""
+    return 0 < (run.context or NO_CONTEXT).early_attempt == len(run.attempts)

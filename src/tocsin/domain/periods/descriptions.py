@@ -92,7 +92,8 @@ def _describe_state(period: Period) -> str:
         return _WORDS[Reason.MISFIRE]
     if reason is Cause.RUNNING:
         is_waiting = run is not None and run.state is State.PENDING
-        return "A run waits for its turn." if is_waiting else "A run is in progress."
+        awaited = "its retry" if run and run.attempts else "its turn"
+        return f"A run waits for {awaited}." if is_waiting else "A run is in progress."
     if reason is Cause.WAITING and wait and wait.needs and not wait.unmet:
         return "Its run waits for its turn."
     if reason is Cause.WAITING:

@@ -10,6 +10,7 @@ from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
 from tocsin.domain.claims.queue_limits import MAX_QUEUED_TRIGGERS
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
+from tocsin.domain.executions.waiting_retries import was_started_early
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.refusals import OnRepeat, refuses_repeats
@@ -160,8 +161,12 @@ class RetryService(ScopedService):
         covering = list(filter(None, duplicates))
         wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
         if wanted and (len(periods) == 1 or not is_runnable(job)):
-            # To name a success is to ask for its repeat, but a payment needs that said.
-            is_asked = before.state is State.SUCCEEDED and not refuses_repeats(job)
+            is_success = before.state is State.SUCCEEDED
+            if is_success and on_repeat is OnRepeat.UNSAID and was_started_early(before):
+                raise _second_request_error(before)
+            # To name a success is to ask for its repeat, but a payment needs that said. So does a
+            # run that the user may have seen while it waited for its retry.
+            is_asked = is_success and len(before.attempts) < 2 and not refuses_repeats(job)
             entries = [] if is_asked else [Entry(job, wanted[0].period)]
             warnings = await retries.warn_of_repeats(entries, on_repeat, is_single=True)
             requested = await retries.retry_period(wanted[0], keyed=keyed, runners=runners)
@@ -243,6 +248,14 @@ def _already_retried_error(execution: Execution, retry: Execution) -> Conflict:
     return Conflict(
         f"run {execution.id} was already retried, and run {retry.id} succeeded; "
         "retry that one to run its period once more",
+        code="already_retried",
+    )
+
+
+def _second_request_error(execution: Execution) -> Conflict:
+    return Conflict(
+        f"run {execution.id} was already retried, and has succeeded; to run its period once more, "
+        "use the option repeat (--repeat)",
         code="already_retried",
     )
 
