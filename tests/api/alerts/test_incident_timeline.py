@@ -292,3 +292,16 @@ async def test_a_new_job_with_a_deleted_ones_name_adds_nothing_to_its_timeline()
         assert (await api.client.post("/api/v1/incidents/2/retry")).json()["started"] == 1
         events = (await api.get("/api/v1/incidents/1/timeline"))["items"]
     assert "retried" not in [event["kind"] for event in events]
+
+
+@pytest.mark.parametrize("silenced", ["export", "other"])
+async def test_the_rename_of_a_silenced_job_is_only_an_edit_in_the_timeline(server, silenced):
+    api = server.api
+    await api.create(name="other", schedule=YEARLY)
+    await fail(api, export="shop")
+    await api.ask("POST", f"{JOBS}/{silenced}/silence", status=201, json={"duration": "1h"})
+    before = await timeline(api.client)
+    await api.ask("PATCH", f"{JOBS}/{silenced}", json={"name": "renamed"})
+    after = [summary for summary, _, _ in await timeline(api.client)]
+    edit = ["Edited"] if silenced == "export" else []
+    assert [one.split()[0] for one in after] == [one[0].split()[0] for one in before] + edit

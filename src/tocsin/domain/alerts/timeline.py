@@ -246,7 +246,8 @@ def _covered_names(
     entry: AuditEntry, stored: Json, subjects: Sequence[Subject], calendars: Mapping[str, OpenDays]
 ) -> tuple[Silence | None, tuple[str, ...]]:
     """Return a version of an audited silence, and the subjects that it covered at the time."""
-    if not isinstance(stored, dict) or not stored["enabled"]:
+    # The entry of a rename has only `when`, and changes nothing for any subject.
+    if not isinstance(stored, dict) or not stored.get("enabled"):
         return None, ()
     recurring = stored["recurring"]
     if isinstance(recurring, dict) and (days := calendars.get(str(recurring.get("calendar")))):
