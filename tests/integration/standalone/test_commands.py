@@ -208,6 +208,14 @@ def test_the_shorter_timeout_applies(host, node):
             "setsid sleep 600 & sleep 600 &", "sleep", 1, id="a daemon outlives cut-off work"
         ),
         pytest.param("setsid sleep 600 &", None, 1, id="a daemon has left the session"),
+        pytest.param("sleep 600 >/dev/null 2>&1 &", None, 1, id="an idle helper holds no output"),
+        pytest.param("sleep 600 >/dev/null &", "sleep", 0, id="standard error is output too"),
+        pytest.param(
+            "sleep 600 >/dev/null 2>&1 & sleep 600 &", "sleep", 1, id="a helper outlives the work"
+        ),
+        pytest.param(
+            "setsid sleep 600 & sleep 600 >/dev/null 2>&1 &", None, 2, id="a helper and a daemon"
+        ),
         pytest.param("sleep 0.2 &", None, 0, id="work that ends in two seconds is done"),
         pytest.param("sleep 0.2 & wait", None, 0, id="the advice works"),
     ],
