@@ -32,10 +32,12 @@ _CAUSES: dict[type[Exception], str] = {
     StoreLost: "A file of the database was deleted, moved or replaced",
 }
 _AFTER_FAILURE = "Look for store.failed in the node's log."
-_AFTER_LOSS = (
-    "Before you stop the node, look for store.lost in its log. That says where it has saved the "
-    "data, and how to go on."
-)
+_HINTS = {
+    _CAUSES[StoreLost]: "Before you stop the node, look for store.lost in its log. That says where "
+    "it has saved the data, and how to go on.",
+    _CAUSES[StoreCorrupt]: "Stop the node, and restore a backup with `tocsin database restore`.",
+}
+_WHILE_DAMAGED = "Jobs may not run, and alerts may not be sent, although the node seems to work."
 
 
 class _Store(DocumentStore, MaintenanceStore, Protocol): ...
@@ -45,7 +47,8 @@ class OutageReporter:
     """Notifies the default channels when this node's database has failed for ``after`` ms.
 
     ``failing`` returns what the failure means for this node, as a sentence; empty if all is well.
-    With ``has_files``, the database is a local file, whose loss is reported at once.
+    With ``has_files``, the database is a local file, whose loss is reported at once. So is
+    its damage, for as long as ``is_damaged`` says so.
     """
 
     def __init__(
@@ -61,6 +64,7 @@ class OutageReporter:
         timezone: str,
         replicated: bool,
         has_files: bool = False,
+        is_damaged: Callable[[], bool] = bool,
     ) -> None:
         self._store = store
         self._clock = clock
@@ -77,6 +81,7 @@ class OutageReporter:
         self._node_name = node_name
         self._database = "The majority of the cluster" if replicated else "The database"
         self._has_files = has_files
+        self._is_damaged = is_damaged
         self._version = 0
         self._loaded_version: int | None = None
         self._failing_since: float | None = None
@@ -112,12 +117,15 @@ class OutageReporter:
 
     async def _check_for_outage(self, now: Millis) -> None:
         monotonic = self._clock.monotonic()
-        if consequence := self._failing():
+        is_damaged = self._is_damaged()
+        if consequence := self._failing() or (_WHILE_DAMAGED if is_damaged else ""):
             self._failed_at = monotonic
             if self._failing_since is None:
                 self._failing_since = monotonic
             lasted = monotonic - self._failing_since
-            if not self._reported and (lasted >= self._after or await self._is_lost()):
+            if not self._reported and (
+                lasted >= self._after or is_damaged or await self._is_lost()
+            ):
                 error = f"{await self._diagnose_outage()}. {consequence}"
                 self._open_incidents(error, now - round(lasted * SECOND), now)
         elif monotonic - self._failed_at >= self._after / 4:
@@ -133,6 +141,8 @@ class OutageReporter:
         return self._has_files and await self._diagnose_outage() == _CAUSES[StoreLost]
 
     async def _diagnose_outage(self) -> str:
+        if self._is_damaged():
+            return _CAUSES[StoreCorrupt]
         if self._is_disk_full():
             return _CAUSES[StoreFull]
         try:
@@ -152,7 +162,7 @@ class OutageReporter:
             since=since,
             last_at=now,
             error=error,
-            hint=_AFTER_LOSS if error.startswith(_CAUSES[StoreLost]) else _AFTER_FAILURE,
+            hint=_HINTS.get(error.partition(". ")[0], _AFTER_FAILURE),
         )
         self._alerts.open(subject, uuid4())
         self._reported = True

@@ -42,7 +42,7 @@ def check_backups(settings: Settings) -> CheckResult:
     if (backups := find_backup_folder(settings)) is None:
         return CheckResult(skipped=True, detail="this node makes none; see TOCSIN_BACKUP_DIR")
     if Path(path).exists() and (shortage := backups.find_shortage()):
-        problem = f"no daily backup is made, because {shortage}"
+        problem = f"the next daily backup does not fit into {backups.folder}: {shortage}"
         remedy = "make room, or set TOCSIN_BACKUP_DIR to a directory on another disk, or to off"
         return CheckResult(findings=[Finding(code="no_backup", problem=problem, remedy=remedy)])
     if newest := max(backups.list_backups(), default=None):
@@ -93,7 +93,7 @@ class DailyBackup:
 
         def is_wanted() -> bool:
             backups.make_room()
-            return not (backups.has_backup_within(MAX_AGE, now) or backups.find_shortage())
+            return not backups.has_backup_within(MAX_AGE, now)
 
         if not await asyncio.to_thread(is_wanted):
             return False

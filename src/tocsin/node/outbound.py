@@ -39,6 +39,7 @@ from tocsin.node.watchdog_reasons import WatchdogReasons
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim, Store  # noqa: TID251
+from tocsin.store.sqlite.damage import DamageWatch
 
 
 class OutboundComponents:
@@ -162,6 +163,7 @@ class OutboundComponents:
             ),
         ]
         if first and settings.outage_alert_after:
+            path = None if settings.replicated else sqlite_path(settings.database)
             tasks += OutageReporter(
                 store=self._store,
                 clock=self._clock,
@@ -172,7 +174,8 @@ class OutboundComponents:
                 node_name=settings.node_name,
                 timezone=settings.alert_timezone,
                 replicated=settings.replicated,
-                has_files=sqlite_path(settings.database) is not None and not settings.replicated,
+                has_files=path is not None,
+                is_damaged=DamageWatch(path).is_damaged if path else bool,
             ).maintenance_tasks()
         tasks += (
             MaintenanceTask(

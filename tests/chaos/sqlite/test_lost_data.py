@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.processes.process import KEY, clean_environment, run_tocsin, wait_until
 from tests.support.standalone.runner_host import small_disk
+from tests.support.store.damage import break_table
 
 JOB = {"schedule": {"at": "2100-01-01T00:00:00Z"}, "target": {"log": "here"}}
 
@@ -77,15 +78,27 @@ def test_off_and_the_demonstration_make_none(server, setting):
 
 
 @pytest.mark.needs("linux", "root")
-def test_backups_give_way_on_a_small_disk_without_an_incident(server):
+@pytest.mark.parametrize(
+    ("megabytes", "kept", "problems"),
+    [
+        pytest.param(600, 2, set(), id="a small disk has its backups"),
+        pytest.param(200, 0, {"backup_failing", "disk_low"}, id="a full one says that it has none"),
+    ],
+)
+def test_backups_give_way_only_with_a_warning(server, megabytes, kept, problems):
+    def list_problems():
+        return {problem["kind"]: problem for problem in server.get("/alerting")["problems"]}
+
     server.database.parent.rmdir()
-    with small_disk(server.database.parent, megabytes=600):
+    with small_disk(server.database.parent, megabytes=megabytes):
         add_job(server.start())
-        (old := Path(f"{server.database}.daily-20010101T000000Z")).touch()
+        Path(f"{server.database}.daily-20010101T000000Z").touch()
         restart(server)
-        wait_until(lambda: not old.exists(), "the backup is deleted")
-        assert "no daily backup is made, because" in doctor_on_backups(server)
-        assert (daily_backups(server), server.get("/alerting")["problems"]) == ([], [])
+        wait_until(lambda: len(daily_backups(server)) == kept, "the backups are made or deleted")
+        wait_until(lambda: set(list_problems()) == problems, "the problems are known")
+        if problems:
+            assert "daily backups beside it are deleted" in str(list_problems()["disk_low"])
+            assert "does not fit" in doctor_on_backups(server)
         add_job(server, "more")
         assert server.terminate() == 0
 
@@ -162,6 +175,18 @@ def test_a_node_without_its_files_stops_confirming_alerts_and_saves_its_data(
         server.database.parent.mkdir(exist_ok=True)
         command(server, *shlex.split(match[1]))
     assert [job["name"] for job in server.start().get("/jobs")["items"]] == ["pay"]
+
+
+@pytest.mark.slow
+def test_a_malformed_file_alerts_at_once_although_the_node_goes_on(server, receiver):
+    add_channel(server.start(), receiver)
+    wait_until(lambda: any(server.events("outage.channels_loaded")), "the channel is known")
+    server.post("/runners", {"name": "db-1"})
+    break_table(server.database, "runners")
+    wait_until(lambda: server.client.get("/api/v1/runners").is_server_error, "a read meets it")
+    wait_until(receiver.count, "it alerts", timeout=30)
+    add_job(server)
+    assert (receiver.count(), len(list(server.events("store.damaged")))) == (1, 1)
 
 
 def test_what_sqlite_itself_does_to_its_files_is_no_loss(server):

@@ -7,8 +7,7 @@ from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.node import databases
 from tocsin.node.open_files import find_shortage, raise_open_file_limit
 from tocsin.node.settings import Settings
-
-GIB = 2**30
+from tocsin.store.sqlite.automatic_backups import GIB, find_reserve
 
 
 def check_open_files(settings: Settings) -> CheckResult:
@@ -27,11 +26,13 @@ def check_disks(settings: Settings) -> CheckResult:
             resolved = Path(path).resolve()
             usage = shutil.disk_usage(next(p for p in (resolved, *resolved.parents) if p.exists()))
             details.append(f"{usage.free / GIB:,.1f} GiB free for the {what}")
-            if usage.free < (least := min(max(usage.total / 20, GIB / 4), 10 * GIB)):
+            if usage.free < (least := find_reserve(usage.total)):
                 problem = f"less than {least / GIB:.2f} GiB are free for {resolved}"
                 remedy = "make room or enlarge the disk"
                 if what == "database":
                     remedy += "; a shorter TOCSIN_RETENTION keeps the database from growing"
+                    if not (settings.backup_dir or settings.demo):
+                        problem += ", so the daily backups beside it are deleted"
                 findings.append(Finding(code="disk", problem=problem, remedy=remedy))
     if paths["database"] is None:
         details.append("PostgreSQL does not reveal its free space")

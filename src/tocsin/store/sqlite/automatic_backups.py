@@ -9,8 +9,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import NamedTuple, override
+from typing import override
 
+import structlog
 from sqlalchemy import Connection
 
 from tocsin.domain.doctor_findings import Finding, FindingReporter
@@ -24,10 +25,11 @@ from tocsin.store.sqlite.backup_and_compaction import SPARE_BYTES, Progress, bac
 from tocsin.store.sqlite.engine import connect, transaction
 from tocsin.store.sqlite.errors import translate_error
 
+log = structlog.stdlib.get_logger("tocsin.store")
+
 KEPT = 7
 KEPT_BESIDE = 2
-RESERVE = 2**30
-"""Bytes that stay free beside the database, in addition to three times its size."""
+GIB = 2**30
 
 _TIME = "%Y%m%dT%H%M%SZ"
 
@@ -49,7 +51,7 @@ class BackupFolder:
         return f"{Path(self._database).stem}-", ".db"
 
     def make_room(self) -> None:
-        """Delete backups if the database needs their space."""
+        """Delete backups while the warning about the database's disk is due."""
 
     def _delete_oldest(self, *, besides: Path) -> None:
         earlier = [file for file in self.list_backups() if file != besides]
@@ -58,7 +60,7 @@ class BackupFolder:
         self.make_room()
 
     def find_shortage(self) -> str | None:
-        """Say why no backup is attempted, if that is so."""
+        """Say why a new backup does not fit, if that is known in advance."""
         return None
 
     def list_backups(self) -> dict[Path, Millis]:
@@ -88,6 +90,8 @@ class BackupFolder:
             for file in self.folder.iterdir():
                 if self._name.match(file.name) and ".partial" in file.name:
                     file.unlink()  # A process was killed while it wrote this.
+            if shortage := self.find_shortage():
+                raise StoreFull(shortage)
             made = datetime.fromtimestamp(now // SECOND, UTC)
             target = self.folder / f"{self._start}{made:{_TIME}}{self._end}"
             back_up(self._database, target, progress)
@@ -110,27 +114,26 @@ class BackupsBeside(BackupFolder):
     @override
     def make_room(self) -> None:
         for file in self.list_backups():
-            if self._measure().spare < 0:
+            if measure_spare_space(self.folder) < 0:
                 file.unlink(missing_ok=True)
+                log.warning("backup.deleted", file=str(file), reason="the disk is nearly full")
 
     @override
     def find_shortage(self) -> str | None:
-        size, spare = self._measure()
-        # A new backup can take the place of the oldest. Without one, it needs room of its own.
-        if (missing := (0 if self.list_backups() else size) - spare) <= 0:
-            return None
-        return f"{self.folder} lacks {format_mib(missing)} of free space"
-
-    def _measure(self) -> _Room:
-        size = Path(self._database).stat().st_size
-        return _Room(size, shutil.disk_usage(self.folder).free - 3 * size - RESERVE)
+        earlier = sum(file.stat().st_size for file in self.list_backups())  # It can replace them.
+        missing = Path(self._database).stat().st_size - earlier - measure_spare_space(self.folder)
+        return f"it lacks {format_mib(missing)} of free space" if missing > 0 else None
 
 
-class _Room(NamedTuple):
-    size: int
-    """The size of the database."""
-    spare: int
-    """The free space that backups may use. It is negative if they use too much."""
+def find_reserve(disk_size: int) -> int:
+    """Return the free space below which a disk causes a warning: 5 %, from 0.25 to 10 GiB."""
+    return min(max(disk_size // 20, GIB // 4), 10 * GIB)
+
+
+def measure_spare_space(folder: Path) -> int:
+    """Return by how many bytes a disk's free space exceeds its reserve; it may be negative."""
+    usage = shutil.disk_usage(folder)
+    return usage.free - find_reserve(usage.total)
 
 
 @contextmanager

@@ -3,6 +3,7 @@
 import os
 import shlex
 import sqlite3
+from collections import Counter
 from pathlib import Path
 
 from sqlalchemy.exc import DBAPIError
@@ -28,6 +29,9 @@ _NO_SPACE = frozenset(
     _IOERR | (code << 8)
     for code in (3, 19, 6)  # IOERR_WRITE, IOERR_SHMSIZE, IOERR_TRUNCATE
 )
+
+damage_reports = Counter[str]()
+"""By path, how often SQLite has called a file malformed in this process. See ``damage``."""
 
 
 def translate_error(error: Exception, path: str) -> TocsinError | None:
@@ -57,6 +61,7 @@ def _error_for_code(code: int, message: str, path: str) -> StoreError:
             f"({message}); free some space, and Tocsin resumes automatically"
         )
     if primary in {_CORRUPT, _NOTADB} or code == _IOERR_CORRUPTFS:
+        damage_reports[path] += 1
         return StoreCorrupt(
             f"the file {path} is damaged, or is no SQLite database ({message}); restore it from a "
             "backup with `tocsin database restore`, since a plain copy is damaged by an old "

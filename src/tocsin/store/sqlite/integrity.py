@@ -19,17 +19,21 @@ _TABLES = """
         name IN ('audit', 'reports', 'report_bodies', 'output_chunks', 'trigger_bodies')"""
 
 
-def find_damage(path: str, timeout: float) -> str | None:
-    """Describe the first damage found; raise ``TimeoutError`` after ``timeout`` seconds."""
+def find_damage(path: str, timeout: float, *, with_indexes: bool = False) -> str | None:
+    """Describe the first damage found; raise ``TimeoutError`` after ``timeout`` seconds.
+
+    ``with_indexes`` also compares each index with its table, which takes much longer.
+    """
+    check = "pragma_integrity_check" if with_indexes else "pragma_quick_check"
     # In a thread, because older versions of SQLite cannot be interrupted within a table's pages.
     thread = ThreadPoolExecutor(1, "tocsin-integrity")
     try:
-        return thread.submit(_scan, path, time.monotonic() + timeout).result(timeout)
+        return thread.submit(_scan, path, check, time.monotonic() + timeout).result(timeout)
     finally:
         thread.shutdown(wait=False)
 
 
-def _scan(path: str, deadline: float) -> str | None:
+def _scan(path: str, check: str, deadline: float) -> str | None:
     with translated_errors(translate_error, path), connect(path, "rw", reader=True) as conn:
         driver = raw_connection(conn)
         driver.set_progress_handler(lambda: time.monotonic() >= deadline, _STEPS_PER_DEADLINE_CHECK)
@@ -37,14 +41,14 @@ def _scan(path: str, deadline: float) -> str | None:
         for (table,) in [("sqlite_master",), *driver.execute(_TABLES)]:
             if time.monotonic() >= deadline:
                 raise TimeoutError
-            if (result := _check_table(driver, table)) != "ok":
+            if (result := _check_table(driver, check, table)) != "ok":
                 return f"table {table}: {result.splitlines()[-1]}"
     return None
 
 
-def _check_table(driver: sqlite3.Connection, table: str) -> str:
+def _check_table(driver: sqlite3.Connection, check: str, table: str) -> str:
     try:
-        ((result,),) = driver.execute("SELECT * FROM pragma_quick_check(?) LIMIT 1", (table,))
+        ((result,),) = driver.execute(f"SELECT * FROM {check}(?) LIMIT 1", (table,))  # noqa: S608
     except sqlite3.Error as error:
         if error.sqlite_errorcode == sqlite3.SQLITE_INTERRUPT:
             raise TimeoutError from None
