@@ -122,7 +122,7 @@ class JobFields(ScheduleFields, total=False):
     on_failure: str | None
     """The name of the job that each failed run triggers."""
     delivery: Literal["at_least_once", "at_most_once"]
-    success: Iterable[str]
+    success: Iterable[str | int]
     tags: Iterable[str]
     description: str
     owner: str | None

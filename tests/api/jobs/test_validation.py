@@ -76,7 +76,7 @@ REFUSED: list[tuple[dict[str, Any], tuple[str, str]]] = [
     ({"retry": {"max": "8d"}}, ("retry.max", "out_of_range")),
     ({"retry": {"on": ["404", "6xx"]}}, ("retry.on.1", "not_one_of")),
     ({"retry": {"on": ["redirect"]}}, ("retry.on.0", "not_one_of")),
-    ({"retry": {"on": [408]}}, ("retry.on.0", "type")),
+    ({"retry": {"on": [4.08]}}, ("retry.on.0", "type")),
     ({"success": []}, ("success", "too_short")),
     ({"success": ["okay"]}, ("success.0", "not_one_of")),
     ({"success": ["299-200"]}, ("success.0", "not_one_of")),
@@ -261,7 +261,7 @@ async def test_one_response_reports_both_type_and_rule_errors(api: Api) -> None:
         "name": "Report",
         "schedule": {"cron": "0 2 * *", "timezone": "Europe/Berln"},
         "target": {"url": "ftp://example.com", "headers": {"X-Count": 1, "Host": "x"}, "timeot": 1},
-        "retry": {"max_attempts": 0, "initial": "-1s", "on": [503, "5xx", "sometimes"]},
+        "retry": {"max_attempts": 0, "initial": "-1s", "on": [True, "5xx", "sometimes"]},
         "misfire": {"policy": "never", "grace": "8d"},
         "success": ["99", "2xx", "20x"],
         "tags": ["a b", "c,d"],
@@ -299,8 +299,16 @@ async def test_a_missing_part_does_not_hide_what_is_wrong_with_the_other(api: Ap
     assert fields == {"target", "schedule.cron"}
 
 
-async def test_a_numeric_status_code_gets_an_example_of_the_string_form(api: Api) -> None:
-    job = {"schedule": {"every": "1h"}, "target": {"log": "x"}, "success": [200]}
+async def test_a_status_may_be_a_bare_number(api: Api) -> None:
+    job = await api.create(success=[200, "3xx"], retry={"on": ["timeout", 408, "5xx"]})
+    assert (job["success"], job["retry"]["on"]) == (["200", "3xx"], ["timeout", "408", "5xx"])
+
+
+@pytest.mark.parametrize("rule", [True, 20, 200.5])
+async def test_what_is_no_status_gets_examples(api: Api, rule) -> None:
+    job = {"schedule": {"every": "1h"}, "target": {"log": "x"}, "success": [rule]}
     (problem,) = (await api.ask("POST", JOBS, status=422, json=job)).json()["errors"]
     assert problem["field"] == "success.0"
-    assert problem["message"] == 'must be a string such as "2xx", "404" or "500-504"'
+    assert (
+        problem["message"] == 'must be a status such as 404, or a range such as "2xx" or "500-504"'
+    )

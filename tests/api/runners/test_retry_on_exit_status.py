@@ -1,4 +1,4 @@
-"""The entry ``exit_status`` of ``retry.on`` retries a command that has failed, but no timeout."""
+"""``exit`` in ``retry.on`` retries a command that has failed, and ``command_timeout`` a timeout."""
 
 import pytest
 
@@ -16,13 +16,18 @@ TIMED_OUT = {"exit_code": 0, "stopped": "timeout"}
         pytest.param(["exit_status"], [FAILED], "pending", id="an exit status"),
         pytest.param(["exit_status"], [{"signal": "SIGKILL"}], "pending", id="a crash"),
         pytest.param(["exit_status", "timeout"], [TIMED_OUT], "failed", id="no timeout"),
-        pytest.param(["exit_status", "exit"], [TIMED_OUT], "pending", id="exit still has timeouts"),
+        pytest.param(["exit"], [FAILED], "pending", id="exit is the same"),
+        pytest.param(["exit", "timeout"], [TIMED_OUT], "failed", id="exit has no timeout"),
+        pytest.param(["command_timeout"], [TIMED_OUT], "pending", id="a timeout if asked"),
+        pytest.param(["command_timeout"], [FAILED], "failed", id="only a timeout"),
+        pytest.param(["exit", "command_timeout"], [FAILED, TIMED_OUT], "pending", id="both"),
+        pytest.param(["command_timeout"], [TIMED_OUT, FAILED], "failed", id="one of both"),
         pytest.param(["exit_status"], [FAILED, FAILED], "pending", id="two hosts failed"),
         pytest.param(["exit_status"], [FAILED, TIMED_OUT], "failed", id="the last host timed out"),
         pytest.param(["exit_status"], [TIMED_OUT, FAILED], "failed", id="the first host timed out"),
     ],
 )
-async def test_exit_status_never_repeats_a_command_that_timed_out(quick, on, reports, state):
+async def test_a_command_that_timed_out_is_repeated_only_if_asked(quick, on, reports, state):
     runners = [await quick.runner(f"db-{number}") for number in range(len(reports))]
     await quick.job({"all_runners": len(runners) > 1}, retry={"on": on})
     execution = await quick.trigger()

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.dependencies.fleet import FILE, HANG, NIGHTLY, ON_DEMAND, fleet, on_each_store
+from tests.api.dependencies.fleet import HANG, NIGHTLY, ON_DEMAND, fleet, on_each_store
 from tests.api.harness import JOBS
 from tocsin.domain.instant import MINUTE
 
@@ -153,7 +153,7 @@ async def test_a_repair_goes_on_without_a_drained_host_and_its_preview_names_tha
     await roll(fleet, script=fail_on("b"))
     await fleet.post("runners/b/drain", status=200)
     preview = await fleet.post("jobs/restart/repairs:preview", {}, 200)
-    assert "restart has failed on b" in preview.headers["tocsin-warning"]
+    assert "restart leaves out the drained runner b" in preview.headers["tocsin-warning"]
     await fleet.post("jobs/restart/repairs", {})
     assert hosts(await fleet.settle()) == ["c"]
 
@@ -190,7 +190,7 @@ async def test_what_stops_a_rolling_run_without_a_success(on_each_store, action,
     assert f"stopped after 1 of 3 runners, because {why}" in run["error"]
     assert len(await fleet.undone()) == 1
     await fleet.retry_last("restart")
-    assert hosts(await fleet.settle()) == ["b"]
+    assert hosts(await fleet.settle()) == ["a" if action == "edit" else "b"]
 
 
 async def test_an_edit_that_leaves_the_target_alone_stops_nothing(fleet):
@@ -234,38 +234,3 @@ async def test_definitions_that_are_refused(fleet, target, field):
     assert [name for name, _ in await fleet.api.problems("POST", JOBS, json=job)] == [
         f"target.{field}"
     ]
-
-
-@pytest.mark.parametrize("way", ["retry", "repair"])
-@pytest.mark.parametrize(
-    ("handler", "delivery", "expected"),
-    [
-        pytest.param({"all_runners": True}, "at_least_once", "abc", id="a rollback"),
-        pytest.param({}, "at_least_once", "bc", id="a handler on the failed host"),
-        pytest.param({"all_runners": True}, "at_most_once", "bc", id="never twice"),
-    ],
-)
-async def test_after_a_rollback_a_rolling_run_begins_again(fleet, way, handler, delivery, expected):
-    await fleet.add("undo", target=handler, params={"failed_outcome": {"default": ""}})
-    await roll(fleet, script=fail_on("b"), on_failure="undo", delivery=delivery)
-    del fleet.scripts["restart"]
-    if way == "retry":
-        await fleet.post(f"executions/{(await fleet.last('restart'))['id']}/retry", repeat=True)
-    else:
-        await fleet.post("jobs/restart/repairs", {"periods": [{"period": "latest"}]})
-    assert hosts(await fleet.settle()) == list(expected)
-
-
-async def test_a_repair_with_another_inherited_value_begins_again(fleet):
-    await fleet.add("dump", NIGHTLY, outputs=["file"])
-    await fleet.add(
-        "restart", after=["dump"], params=FILE, target={"all_runners": True, "at_once": 1}
-    )
-    fleet.fail("restart", "b")
-    await fleet.go("12T01:00")
-    del fleet.scripts["restart"]
-    fleet.scripts["dump"] = lambda _: "file=/new"
-    await fleet.post("jobs/dump/trigger", {"fire_time": "2027-01-12"})
-    await fleet.settle()
-    await fleet.post("jobs/restart/repairs", {})
-    assert hosts(await fleet.settle()) == ["a", "b", "c"]

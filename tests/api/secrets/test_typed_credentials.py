@@ -5,6 +5,12 @@ import pytest
 from tests.api.access.callers import guarded
 from tests.api.harness import JOBS
 from tests.api.resources.plans import API, errors, job, send
+from tests.api.runners.commands import quick
+from tests.support import build
+from tocsin.domain.executions.model import ResponseExcerpt
+from tocsin.domain.executions.typed_masks import mask_attempt
+
+__all__ = ["quick"]
 
 TOKEN = "hunter2hunter2"
 URL = "https://example.com/orders/ord8f3k2m9x1q7w5"
@@ -153,3 +159,52 @@ async def test_an_entry_of_a_list_never_gets_the_credential_of_another(api, logi
 async def test_a_trigger_does_not_send_stars_for_a_credential(api, body, status):
     await api.create(**job("pay", target={"url": URL, "body": {"password": TOKEN, "n": 1}}))
     await api.ask("POST", f"{JOBS}/pay/trigger", status=status, json={"body": body})
+
+
+@pytest.mark.parametrize("target", HIDING)
+async def test_a_run_that_repeats_a_credential_shows_it_nowhere(api, target):
+    await api.create(**job("pay", target=target, retry={"max_attempts": 1}))
+    text = f"no such user: {TOKEN}."
+    stored = (await api.store.get_job("default", "pay", now=0)).job.spec.target
+    failed = build.failed_attempt(
+        error=text, response=ResponseExcerpt(excerpt=text, truncated=False)
+    )
+    masked = mask_attempt(failed, stored)
+    assert {masked.error, masked.response.excerpt} == {"no such user: [secret]."}
+
+
+@pytest.mark.parametrize(
+    ("target", "sent", "shown"),
+    [
+        pytest.param({"url": f"{URL}?token={TOKEN}"}, TOKEN, "[secret]", id="a token"),
+        pytest.param({"url": f"{URL}?token=ab%2Fcd%2Bef1"}, "ab/cd+ef1", "[secret]", id="decoded"),
+        pytest.param({"url": f"{URL}?session=monthly"}, "monthly", "monthly", id="a short word"),
+        pytest.param({"url": URL}, "ord8f3k2m9x1q7w5", "ord8f3k2m9x1q7w5", id="an id"),
+    ],
+)
+async def test_a_response_and_its_incident_are_masked_like_the_job(api, target, sent, shown):
+    await api.create(**job("pay", target=target, retry={"max_attempts": 1}))
+    run = (await api.ask("POST", f"{JOBS}/pay/trigger", status=202)).json()
+    (claim,) = await api.claim()
+    response = ResponseExcerpt(excerpt=f"moved to {sent} now", truncated=False)
+    await api.record(build.fail(claim, api.clock.now, response=response))
+    (attempt,) = (await api.get(f"{API}/executions/{run['id']}"))["attempts"]
+    assert attempt["response"]["excerpt"] == f"moved to {shown} now"
+    assert f"moved to {shown} now" in str(await api.get(f"{API}/incidents/1"))
+
+
+@pytest.mark.parametrize("cut", [0, 12], ids=["in one piece", "split between two"])
+async def test_a_commands_output_is_masked_after_its_results_are_read(quick, cut):
+    runner = await quick.runner("db-1")
+    target = {"env": {"DB_PASSWORD": TOKEN}, "success_keywords": [TOKEN]}
+    await quick.job(target, outputs=["login"])
+    execution, text = await quick.trigger(), f"login={TOKEN}\n".encode()
+    run = await runner.start()
+    await runner.output(run, 0, text[:cut])
+    await runner.output(run, cut, text[cut:])
+    await runner.send(run, "result", exit_code=0)
+    path = f"{API}/executions/{run.partition('.')[0]}"
+    assert (await quick.outcome(execution))[0] == "succeeded"
+    assert (await quick.api.get(path))["outputs"] == {"login": TOKEN}
+    output = (await quick.api.ask("GET", f"{path}/output", status=200)).text
+    assert ("login=[secret]" in output, TOKEN[:6] in output) == (True, False)

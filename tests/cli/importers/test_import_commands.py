@@ -239,7 +239,7 @@ def test_dkron_shell_jobs_keep_their_settings_and_never_fan_out_by_themselves(mo
     assert bill["name"] == "bill"
     assert bill["target"] == {"command": "bill", "runner": ["role-web"]}
     assert (bill["retry"], bill["overlap"]) == (
-        {"max_attempts": 3, "on": ["exit", "timeout"]},
+        {"max_attempts": 3, "on": ["exit", "command_timeout"]},
         "skip",
     )
     assert execute(result.commands["bill"]).stdout == "12\n"

@@ -39,9 +39,9 @@ def test_a_running_command_shows_its_runners(capsys, details, shown):
     ("conditions", "on_silence", "shown"),
     [
         (["timeout", "5xx"], "wait", "not if the command fails"),
-        (["exit"], "wait", "on exit, timeout Overlap"),
+        (["exit", "timeout"], "wait", "on exit Overlap"),
         (["exit_status"], "wait", "on exit_status Overlap"),
-        (["exit_status", "exit"], "wait", "on exit, timeout Overlap"),
+        (["exit", "command_timeout"], "wait", "on exit, command_timeout Overlap"),
         (["5xx"], "retry", "on silence Overlap"),
     ],
 )

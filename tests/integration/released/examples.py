@@ -87,6 +87,7 @@ EXAMPLES = {
     ("job", "retention"): {"retention": "90d"},
     ("job", "track"): {"track": "every"},
     ("job", "success_retention"): {"success_retention": "2d"},
+    ("job", "retry.on=command_timeout"): {"retry": {"on": ["command_timeout"]}},
     ("job", "retry.on=exit"): {"retry": {"on": ["exit"]}},
     ("job", "retry.on=exit_status"): {"retry": {"on": ["exit_status"]}},
     ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},

@@ -148,6 +148,31 @@ async def test_a_call_that_may_be_at_work_is_not_repeated(work, respond, alerted
     assert (work.calls, await work.states(), len(work.inbox)) == ([0], ["failed"], 1)
 
 
+@pytest.mark.slow(except_for=["a router's 503", "a quick 503"])
+@pytest.mark.parametrize(
+    ("seconds", "answer", "on", "is_retried"),
+    [
+        pytest.param(30, 503, None, False, id="a router's 503"),
+        pytest.param(25, 502, None, False, id="a router's 502"),
+        pytest.param(24, 503, None, True, id="a quick 503"),
+        pytest.param(30, (503, "5"), None, True, id="with Retry-After"),
+        pytest.param(30, 500, None, True, id="the application's own 500"),
+        pytest.param(30, 503, [503], True, id="the job names the status"),
+        pytest.param(30, 503, [504], True, id="the job retries a 504"),
+    ],
+)
+@story
+async def test_a_late_502_or_503_counts_as_a_timeout(work, seconds, answer, on, is_retried):
+    async def respond(elapsed):
+        await asyncio.sleep(seconds if elapsed < 1 else 0)
+        return answer if elapsed < 1 else 200
+
+    await work.save(NIGHTLY, respond, track="every", **({"retry": {"on": on}} if on else {}))
+    await work.until(60)
+    assert (len(work.calls), await work.undone()) == ((2, []) if is_retried else (1, ["check"]))
+    assert is_retried or "raise the proxy's timeout" in " ".join(work.inbox[0][2].split())
+
+
 @story
 async def test_a_call_that_must_never_repeat_alerts_at_any_response(work):
     await work.save(NIGHTLY, fails(503, until=5), preset="never-twice")

@@ -1,6 +1,7 @@
 """Which periods a retry, backfill or repair takes, and what their new runs keep."""
 
 import pytest
+from msgspec.structs import replace
 
 from tests.support.build import HOUR, MINUTE, SECOND, failed_attempt
 from tests.support.tables import table
@@ -25,11 +26,11 @@ from tests.unit.periods.facts import (
 )
 from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.executions.run_context import RunContext
+from tocsin.domain.periods.hosts import add_hosts
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.repeats import (
     Repeat,
     find_covering_run,
-    find_done_runners,
     find_duplicate_run,
     find_repeats,
     is_range_lost,
@@ -37,6 +38,7 @@ from tocsin.domain.periods.repeats import (
     repeat_context,
 )
 from tocsin.domain.periods.reruns import Consent, build_rerun, find_exclusion_reason, join_period
+from tocsin.domain.targets.command import CommandTarget
 
 C = T + HOUR
 EXTRA, HELD = triggered("succeeded", NOW), marked("moved", at=T - 1)
@@ -196,8 +198,6 @@ VARIANT = PeriodKey(T, variant="abc")
             T,
             RunContext(since=YESTERDAY, nominal_time=C),
         ),
-        (ran("failed", attempts=HALF_DONE), T, RunContext(done_runners=("a",))),
-        (ran("succeeded", attempts=HALF_DONE), T, None),
         (ran("failed", params=PARAMS), T, RunContext(params=PARAMS, for_children=True)),
         (
             ran("failed", params=PARAMS, partial=True, variant="abc"),
@@ -221,12 +221,27 @@ def test_what_a_new_run_keeps_from_an_earlier_one(before, key, context):
     assert repeat_context(facts.job, before, facts.period(key)) == context
 
 
-def test_runners_count_as_done_only_since_the_last_whole_success():
-    whole, half = (
-        ran("succeeded", attempts=shares(b="succeeded")),
-        retried("failed", attempts=HALF_DONE),
-    )
-    assert find_done_runners(period(whole, half)) == ("a",)
+@pytest.mark.parametrize(
+    ("runs", "done"),
+    [
+        pytest.param([ran("failed", attempts=HALF_DONE)], ("a",), id="after a failure"),
+        pytest.param([ran("succeeded", attempts=HALF_DONE)], (), id="a success is repeated"),
+        pytest.param(
+            [
+                ran("succeeded", attempts=shares(b="succeeded")),
+                retried("failed", attempts=HALF_DONE),
+            ],
+            ("a",),
+            id="only since the last whole success",
+        ),
+    ],
+)
+def test_which_runners_a_new_run_leaves_out(runs, done):
+    target = CommandTarget(command="deploy", runner=("web",), all_runners=True)
+    facts = Facts(job(DAILY, *runs))
+    deploy = replace(facts.job, spec=replace(facts.job.spec, target=target))
+    (judged,) = add_hosts(facts, deploy, {PeriodKey(T): facts.period()}).values()
+    assert (repeat_context(deploy, runs[-1], judged) or RunContext()).done_runners == done
 
 
 def test_a_single_run_is_no_lost_range_whatever_the_schedule():

@@ -19,7 +19,7 @@ async def test_only_an_integrity_check_ends_the_damage(tmp_path, monkeypatch):
         assert not watch.is_damaged()
         mend = break_table(path, "jobs")
         with pytest.raises(StoreCorrupt):
-            await store.get_job("default", "pay")
+            await store.get_job("default", "pay", now=0)
         await store.ping()
         assert watch.is_damaged()
         watch._run_check()

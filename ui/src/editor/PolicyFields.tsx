@@ -22,7 +22,7 @@ const RETRY_ON = [
   "protocol",
   "too_large",
   "exit",
-  "exit_status",
+  "command_timeout",
   "keyword",
   "408",
   "425",

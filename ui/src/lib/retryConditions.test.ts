@@ -10,7 +10,7 @@ it.each([
   ["429 500 502-504", "status 429, 500, 502-504"],
   ["400-503 505-599", "status 400-503, 505-599"],
   ["dns", "host not found"],
-  ["exit_status", "exit status (no timeout)"],
+  ["exit_status command_timeout", "command failed, command timed out"],
 ])("describes %s", (on, words) => {
   expect(describeConditions(on.split(" "))).toBe(words);
 });

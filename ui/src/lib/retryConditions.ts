@@ -12,7 +12,8 @@ export function describeConditions(on: readonly string[]): string {
 }
 
 function conditionLabel(condition: string): string {
-  return condition === "exit_status" ? "exit status (no timeout)" : errorKindLabel(condition);
+  if (condition === "command_timeout") return "command timed out";
+  return errorKindLabel(condition === "exit_status" ? "exit" : condition);
 }
 
 /** Replaces ranges that have nearly all server errors with the few that they leave out. */

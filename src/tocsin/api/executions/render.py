@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, cast
 
+from msgspec.structs import replace
+
 from tocsin.api.executions.schemas import (
     AwaitedParentOut,
     ExecutionOut,
@@ -79,7 +81,8 @@ def _need_json(need: Need) -> AwaitedParentOut:
 def execution_json(execution: Execution, latest: AttemptDescription | None = None) -> ExecutionOut:
     """Render an execution as JSON, including all its attempts."""
     rendered = cast("ExecutionOut", summary_json(execution))
-    rendered["attempts"] = cast("list[Any]", attempts_to_json(execution.attempts))
+    public = [replace(attempt, work_hash="") for attempt in execution.attempts]
+    rendered["attempts"] = cast("list[Any]", attempts_to_json(public))
     for attempt, encoded in zip(execution.attempts, rendered["attempts"], strict=True):
         if attempt.shares:
             shares = {runner: _share_json(share) for runner, share in attempt.shares.items()}

@@ -49,6 +49,8 @@ class AttemptOut(TypedDict):
     `details` holds results specific to the target kind, if there are any.
     `started` is present, and false, only if no runner started the command.
     `sent` is present, and false, only if no byte of the call was sent.
+    `early` is present if a trigger started a failed attempt early, so that it does not count.
+    `router_timeout` is present if a status 502 or 503 came so late that it counts as a 504.
     """
 
     number: int
@@ -65,6 +67,8 @@ class AttemptOut(TypedDict):
     details: NotRequired[dict[str, Any]]
     started: NotRequired[bool]
     sent: NotRequired[bool]
+    early: NotRequired[bool]
+    router_timeout: NotRequired[bool]
 
 
 class AwaitedParentOut(TypedDict):

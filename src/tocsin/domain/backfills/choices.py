@@ -39,7 +39,7 @@ def list_choices(reader: PeriodReader, chain: Sequence[Job]) -> list[Choice]:
 
 def list_under_way(reader: PeriodReader, chain: Sequence[Job]) -> list[Entry]:
     """Return the missing work that a run is trying again: entries, and failing latest periods."""
-    found = []
+    found: list[Entry] = []
     for job in chain:
         listed, latest = set(reader.list_entries(job)), find_latest_period(reader, job)
         is_failing = latest is not None and any(run.attempts for run in latest.runs)

@@ -28,7 +28,7 @@ from tocsin.domain.periods.parents import (
     is_stuck,
 )
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.repeats import find_done_runners, repeat_context
+from tocsin.domain.periods.repeats import repeat_context
 from tocsin.domain.periods.reruns import (
     ExclusionReason,
     build_rerun,
@@ -194,7 +194,7 @@ def _build_run(
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
     continues = backfill.selected or (backfill.is_trigger and not backfill.upstream)
     repeats_successes = backfill.all and not continues
-    done_runners = () if repeats_successes else find_done_runners(period)
+    done_runners = () if repeats_successes else period.done_runners
     context = update_context(
         context, repair=backfill.repair, done_runners=done_runners, started_by=backfill.started_by
     )

@@ -3,7 +3,7 @@
 Each transition is a pure function from one ``DeferredRun`` to the next, and is safe to repeat.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from enum import StrEnum
 from typing import Any
 
@@ -29,13 +29,15 @@ from tocsin.domain.executions.model import (
     close_execution,
 )
 from tocsin.domain.executions.output import NewOutput
-from tocsin.domain.executions.unknown_outcomes import GATEWAY_ERRORS
+from tocsin.domain.executions.typed_masks import mask_attempt
+from tocsin.domain.executions.unknown_outcomes import GATEWAY_ERRORS, is_late_refusal
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.defaults import extend_wait_for_host
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.numbers.rules import NumberRules
 from tocsin.domain.numbers.scanner import Scan
 from tocsin.domain.value import Value
+from tocsin.domain.wording.phrases import list_names
 
 ACCEPTED = 202
 
@@ -113,6 +115,10 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     """When a host of a rolling run last got its turn; 0 until that run has begun."""
     target_hash: str = ""
     """Identifies the target with which a rolling run has begun."""
+    work_hash: str = ""
+    """Identifies the command with which a run on all runners has begun."""
+    drained: tuple[str, ...] = ()
+    """The runners that a run on all runners has left out, because they were drained."""
     details: dict[str, Any] = field(default_factory=dict)
     """Details that are shown to users, and copied to the attempt's final record."""
     state: dict[str, Any] = field(default_factory=dict)
@@ -228,9 +234,11 @@ def record_response(
     attempt = run.attempt
     if attempt.phase is Phase.ENDED:
         return run
+    call = mask_attempt(call, run.job.spec.target) if run.job else call
     status = call.http_status
     run = update_attempt(run, http_status=status, response=call.response, timings=call.timings)
-    unknown = written and call.error_kind is not None and status in _NO_RESPONSE
+    is_unanswered = status in _NO_RESPONSE or is_late_refusal(call, retry_after)
+    unknown = written and call.error_kind is not None and is_unanswered
     if status == ACCEPTED:
         return heartbeat(run, now)
     if unknown and (attempt.phase is Phase.RUNNING or waits_for_lost_worker(attempt)):
@@ -340,12 +348,20 @@ def attempt_so_far(attempt: DeferredAttempt) -> Attempt:
     return _ended_attempt(attempt, WorkerResult(), attempt.started_at)
 
 
+def describe_drained(names: Sequence[str]) -> str:
+    """Say which matching hosts a run on all runners leaves out."""
+    which = "runner" if len(names) == 1 else "runners"
+    return f"leaves out the drained {which} {list_names(names[:10], len(names[10:]))}"
+
+
 def _ended_attempt(attempt: DeferredAttempt, result: WorkerResult, now: Millis) -> Attempt:
     details = {**attempt.details, **(result.details or {})}
     if attempt.worker is not None:
         details.setdefault("worker", attempt.worker)
     if attempt.moved:
         details.setdefault("warning", attempt.moved)
+    if attempt.drained:
+        details.setdefault("warning", f"this run {describe_drained(attempt.drained)}")
     if attempt.output_scan and (outputs := keep_usable(attempt.output_scan.found)):
         details.setdefault(OUTPUTS, outputs)  # Its worker was lost, or is still running.
     return Attempt(
@@ -359,6 +375,7 @@ def _ended_attempt(attempt: DeferredAttempt, result: WorkerResult, now: Millis) 
         timings=attempt.timings,
         response=attempt.response,
         details=details or None,
+        work_hash=attempt.work_hash,
         # An HTTP request has no worker, and counts as started even if it could not be sent.
         started=attempt.phase is not Phase.WAITING and (attempt.worker is None or result.started),
     )

@@ -101,16 +101,14 @@ def _make_offers(failure: Failure, handler: JobSpec) -> tuple[Offer, ...]:
 
 
 def may_roll_back(failure: Failure, handler: Job) -> bool:
-    """Whether a handler also runs where a rolling run has succeeded, so that it must begin again.
+    """Whether a handler also runs where a run on all runners has succeeded, which it may undo.
 
-    Otherwise the repair of a deploy would succeed, and leave those hosts on the old version. A job
-    that must never repeat a call continues at the failed host in any case.
+    The run must then begin again. Otherwise the repair of a deploy would succeed, and leave those
+    hosts on the old version.
     """
-    spec = failure.job.spec if failure.job else None
-    if spec is None or spec.delivery is DeliveryMode.AT_MOST_ONCE:
-        return False
-    is_rolling = isinstance(spec.target, CommandTarget) and spec.target.at_once is not None
-    return is_rolling and offers.is_on_all_runners(handler.spec)
+    return failure.job is not None and all(
+        offers.is_on_all_runners(job.spec) for job in (failure.job, handler)
+    )
 
 
 def identify_work(context: RunContext) -> object:

@@ -80,7 +80,14 @@ def hand_over(reader: PeriodReader, run: Execution, job: Job) -> Execution:
         return _fail(run, str(error), reader.now)
     inherited = {name: value for name, value in taken.items() if value is not None} or None
     before = next((other.inherited for other in offers.earlier if other.inherited), inherited)
-    is_other_work = before != inherited and spec.delivery is not DeliveryMode.AT_MOST_ONCE
+    is_other_work = before != inherited
+    if is_other_work and context.done_runners and spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        cause = (
+            f"it inherits other values than those with which {context.done_runners[0]} has "
+            "succeeded, and must never repeat a call; to run it on all hosts, retry with --repeat"
+        )
+        refused = replace(run, context=update_context(context, inherited=inherited))
+        return _fail(refused, cause, reader.now)
     bound = update_context(
         context,
         done_runners=() if is_other_work else context.done_runners,

@@ -171,6 +171,10 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     """False if no byte was sent. Before 0.6.0, only timeouts and ``at_most_once`` recorded that."""
     is_early: bool = False
     """Whether a trigger started this failed attempt early, so that it does not count."""
+    is_router_timeout: bool = False
+    """Whether its status 502 or 503 came so late that it counts as a 504."""
+    work_hash: str = ""
+    """With ``all_runners``, identifies the command that it ran; see ``rolling_runs``."""
     token_rejected: bool = False
     """Whether the target refused a credential's token. It decides the retry, and is not stored."""
 

@@ -30,15 +30,6 @@ def search_output(
     return run
 
 
-def scan_masked_output(run: DeferredRun) -> DeferredRun:
-    """Search the masked output that a state change is about to store for the job's ``outputs``."""
-    if (scan := run.attempt.output_scan) is None:
-        return run
-    for new in run.output:
-        scan = scan.read(new.text, after_gap=bool(new.skipped))
-    return update_attempt(run, output_scan=scan)
-
-
 def add_found_keywords(
     run: DeferredRun, source: str, *, failure: int | None, success: int | None
 ) -> DeferredRun:

@@ -13,11 +13,14 @@ RETRY_AFTER_BOUND: Millis = 3_600_000
 """The longest delay that a ``Retry-After`` header can request."""
 
 EXIT_STATUS = "exit_status"
-"""Retries the error kind ``exit`` alone. The entry ``exit`` also retries a command's timeout."""
+"""Another name for the entry ``exit``."""
+
+COMMAND_TIMEOUT = "command_timeout"
+"""Retries a command that its runner has stopped. ``timeout`` does not, as default jobs store it."""
 
 NETWORK_KINDS = frozenset(
     {"blocked", "connection", "dns", "exit", "keyword", "tls", "timeout", "protocol", "too_large"}
-    | {EXIT_STATUS}
+    | {EXIT_STATUS, COMMAND_TIMEOUT}
 )
 """The entries that ``retry.on`` accepts, besides HTTP statuses."""
 
@@ -54,7 +57,7 @@ class RetryPolicy(Value, frozen=True, kw_only=True):
     @property
     def retries_command_timeout(self) -> bool:
         """Whether a command is retried after its runner has stopped it at its timeout."""
-        return "exit" in self.on
+        return COMMAND_TIMEOUT in self.on
 
     def delay(self, retry: int, *, execution_id: str, retry_after: Millis | None = None) -> Millis:
         """Return the delay in milliseconds before retry number ``retry``, counted from 1.

@@ -80,7 +80,7 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     handler_skipped: str | None = None
     """For a failed run, the ``Reason`` for which its failure handler did not start."""
     rolled_back: bool = False
-    """For a failed rolling run, whether its handler may have undone the work of its hosts."""
+    """For a failed run on all runners, whether its handler may have undone the hosts' work."""
     offers: tuple[Offer, ...] = ()
     """What the runs that it follows have offered it; see ``dependencies.handover``."""
     inherited: dict[str, str] | None = None

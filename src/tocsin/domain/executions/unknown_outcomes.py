@@ -1,6 +1,7 @@
 """Which calls may have done their work, although they did not succeed."""
 
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason
+from tocsin.domain.instant import SECOND, Millis
 
 NO_RESPONSE = frozenset(
     {
@@ -17,6 +18,9 @@ GATEWAY_ERRORS = (502, 504, 524)
 
 PROXY_TIMEOUTS = frozenset({504, 524})
 
+ROUTER_SILENCE: Millis = 25 * SECOND
+"""After this long, a 502 or 503 reports a router's own timeout, which is often 30 seconds."""
+
 ABORTS = frozenset({Reason.REQUESTED, Reason.REPLACED})
 """The reasons for which a call in progress is cancelled."""
 
@@ -29,9 +33,28 @@ def may_have_worked(attempt: Attempt) -> bool:
     return has_no_result(attempt) or attempt.error_kind in {ErrorKind.KEYWORD, ErrorKind.EXPECT}
 
 
+def is_late_refusal(attempt: Attempt, retry_after: Millis | None) -> bool:
+    """Whether a 502 or 503 has come after a long silence, with no sign of the application.
+
+    Such signs are the header ``Retry-After``, and the error code of an AWS service.
+    """
+    return (
+        attempt.http_status in {502, 503}
+        and attempt.error_kind is ErrorKind.HTTP_STATUS
+        and attempt.duration_ms - attempt.send_delay_ms >= ROUTER_SILENCE
+        and retry_after is None
+        and "error_code" not in (attempt.details or {})
+    )
+
+
+def has_proxy_timed_out(attempt: Attempt) -> bool:
+    """Whether a proxy gave up waiting for the application's response."""
+    return attempt.is_router_timeout or attempt.http_status in PROXY_TIMEOUTS
+
+
 def has_timed_out(attempt: Attempt) -> bool:
     """Whether Tocsin or a proxy gave up waiting for the response to a request that was sent."""
-    is_timeout = attempt.error_kind is ErrorKind.TIMEOUT or attempt.http_status in PROXY_TIMEOUTS
+    is_timeout = attempt.error_kind is ErrorKind.TIMEOUT or has_proxy_timed_out(attempt)
     return is_timeout and attempt.sent
 
 
@@ -41,7 +64,8 @@ def has_no_result(attempt: Attempt) -> bool:
         return False
     kind, results = attempt.error_kind, (attempt.details or {}, *attempt.shares.values())
     was_killed = kind is ErrorKind.EXIT and any("signal" in ended for ended in results)
-    return was_killed or kind in NO_RESPONSE or attempt.http_status in GATEWAY_ERRORS
+    is_gateway_error = attempt.is_router_timeout or attempt.http_status in GATEWAY_ERRORS
+    return was_killed or kind in NO_RESPONSE or is_gateway_error
 
 
 def broke_bound(run: Execution) -> bool:

@@ -150,6 +150,10 @@ def _attempt_to_json(attempt: Attempt) -> Json:
         encoded["sent"] = False
     if attempt.is_early:
         encoded["early"] = True
+    if attempt.is_router_timeout:
+        encoded["router_timeout"] = True
+    if attempt.work_hash:
+        encoded["work_hash"] = attempt.work_hash
     if attempt.holds_pool_until:
         encoded["holds_pool_until"] = attempt.holds_pool_until
     return encoded
@@ -173,6 +177,8 @@ def attempts_from_json(data: Sequence[Mapping[str, Any]]) -> tuple[Attempt, ...]
             started=item.get("started", True),
             sent=item.get("sent", True),
             is_early=item.get("early", False),
+            work_hash=item.get("work_hash", ""),
+            is_router_timeout=item.get("router_timeout", False),
             holds_pool_until=item.get("holds_pool_until"),
             steps=tuple(
                 RedirectStep(method=step["method"], url=step["url"], status=step["status"])

@@ -51,6 +51,8 @@ _DOUBTS: Mapping[DoubtKind, str] = {
     DoubtKind.LATER_WINDOW: "A later call, whose window included it, may have worked.",
     DoubtKind.EARLIER_SUCCESS: "It was done before that run.",
     DoubtKind.RUN_BY_HAND: "A trigger with the same inputs may have done this work.",
+    DoubtKind.REPEAT_ON_HOSTS: "A rerun begins again on the hosts on which it has succeeded.",
+    DoubtKind.OVERTAKEN: "A later run with other parameters has succeeded on all hosts.",
     DoubtKind.COUNTERPART: (
         "The schedule was edited, and the run for {counterpart} stands for the same work."
     ),

@@ -13,6 +13,7 @@ from functools import cached_property
 import msgspec
 from msgspec.structs import replace
 
+from tocsin.domain.executions.after_attempt import is_retried_kind
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import find_window, window_includes
@@ -151,7 +152,7 @@ def _needs_consent(job: Job, period: Period, doubt: Doubt) -> bool:
     """
     if doubt.kind is DoubtKind.REPEATABLE_CALL:
         return False
-    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE or period.overtaken_at is not None:
         return True
     failed = next((run for run in period.runs if run.state is State.FAILED and run.attempts), None)
     return failed is not None and not _is_retried(job, failed.attempts[-1])
@@ -237,7 +238,7 @@ def _repeats_each_call(job: Job, run: Execution) -> bool:
 def _is_retried(job: Job, attempt: Attempt) -> bool:
     return (
         attempt.error_kind is ErrorKind.LOST
-        or job.spec.target.is_retryable(attempt, job.spec.retry)
+        or is_retried_kind(job.spec, attempt)
         or (job.spec.retries_one_timeout and has_timed_out(attempt))
     )
 
@@ -311,6 +312,15 @@ def _find_new_time(history: _History, period: Period) -> Iterator[Doubt]:
             yield Doubt(DoubtKind.COUNTERPART, job.updated_at, counterpart)
 
 
+def _find_changed_hosts(history: _History, period: Period) -> Iterator[Doubt]:
+    job = history.job
+    if period.overtaken_at is not None:
+        yield Doubt(DoubtKind.OVERTAKEN, period.overtaken_at)
+    if period.repeated_runners and job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        since = max(job.updated_at, *(run.finished_at or 0 for run in period.runs))
+        yield Doubt(DoubtKind.REPEAT_ON_HOSTS, since)
+
+
 def _identify_inputs(job: Job, run: Execution | None) -> object:
     """Return a value that runs with the same parameters and body share; ``None`` is a usual run."""
     context = (run and run.context) or NO_CONTEXT
@@ -332,4 +342,5 @@ _FINDERS: Sequence[Callable[[_History, Period], Iterator[Doubt]]] = (
     _find_runs_by_hand,
     _find_counterparts,
     _find_new_time,
+    _find_changed_hosts,
 )

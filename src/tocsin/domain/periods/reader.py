@@ -138,6 +138,9 @@ class PeriodReader(Protocol):
     def list_successes(self, job: Job, first: Millis) -> Sequence[Execution]:
         """Return a job's last few successes that were created from a time on."""
 
+    def list_newest_calls(self, job: Job) -> Sequence[Execution]:
+        """Return a job's last hundred runs that have not been dropped without an attempt."""
+
     def load_inputs(self, run: Execution) -> Execution:
         """Return a period's run with its attempts and its body, or a long body's stand-in."""
 

@@ -2,7 +2,6 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import takewhile
 from typing import NamedTuple
 
 from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
@@ -163,7 +162,7 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         covers=None,
         repair=False,
         # To name a success is to ask for its repeat.
-        done_runners=() if before.state is State.SUCCEEDED else find_done_runners(period),
+        done_runners=() if before.state is State.SUCCEEDED else period.done_runners,
         # Each run reads its parents again. A failed run has nothing new to offer its handler.
         offers=context.offers if context.handles else (),
         inherited=None,
@@ -181,17 +180,6 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         # defaults since, they look custom, but the run must still release the job's children.
         for_children=context.for_children or (key.is_regular and bool(context.params)),
     )
-
-
-def find_done_runners(period: Period) -> tuple[str, ...]:
-    """Return the runners that have done their share since a period's last success or rollback."""
-    undone = {run.id for run in period.runs if run.context and run.context.rolled_back}
-    runs = takewhile(
-        lambda run: run.state is not State.SUCCEEDED and run.id not in undone, period.runs
-    )
-    shares = (share for run in runs for attempt in run.attempts for share in attempt.shares.items())
-    done = {name for name, share in shares if share.get("status") == "succeeded"}
-    return tuple(sorted(done.union(() if undone else period.done_singly)))
 
 
 def is_range_lost(execution: Execution, job: Job) -> bool:

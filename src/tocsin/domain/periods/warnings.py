@@ -1,12 +1,12 @@
 """Warnings about the periods that a user's action repeats, cancels or leaves undone."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from tocsin.domain.deferred.attempts import describe_drained
 from tocsin.domain.dependencies.graph import is_started_by_first_parent
-from tocsin.domain.dependencies.offers import is_on_all_runners, list_failed_hosts
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.waiting_retries import keeps_delays, start_retry_early
@@ -30,7 +30,9 @@ from tocsin.domain.periods.refusals import (
 from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repeated
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
+from tocsin.domain.runners.command_runs import list_drained
 from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.wording.phrases import count_noun, list_names
 
 
@@ -69,6 +71,10 @@ def warn_of_repeats(
 
 
 def _describe_risk(job: Job, period: Period, started: PeriodKey | None = None) -> str:
+    if period.overtaken_at is not None:
+        return "a later run with other parameters has replaced on all hosts"
+    if hosts := period.repeated_runners:
+        return f"has succeeded on {list_names(hosts[:5], len(hosts[5:]))}, and begins again there"
     if period.state is not PeriodState.IN_PROGRESS:
         return "is done" if period.state is PeriodState.DONE else "may be done"
     if (run := period.decided_by) is None or period.reason is Cause.EXPECTED:
@@ -242,18 +248,14 @@ def warn_of_missing_outputs(subject: Job | Monitor, mark: Mark) -> list[str]:
     ]
 
 
-def warn_of_hosts_left_out(reader: PeriodReader, entries: Sequence[Entry]) -> list[str]:
-    """Warn if a repair goes on without a host on which a run has failed, since that is drained."""
-    drained: dict[str, set[str]] = defaultdict(set)
-    for job, period in entries:
-        if period.runs and is_on_all_runners(job.spec):
-            failed = list_failed_hosts(period.runs[0])
-            runners = reader.list_runners(job.namespace)
-            drained[job.name] |= {own.name for own in runners if own.drained and own.name in failed}
+def warn_of_drained_hosts(reader: PeriodReader, jobs: Iterable[Job]) -> list[str]:
+    """Warn of the matching hosts that runs on all runners leave out."""
     return [
-        f"{name} has failed on {list_names(sorted(hosts))}, and goes on without any drained runner"
-        for name, hosts in drained.items()
-        if hosts
+        f"{job.name} {describe_drained(names)}"
+        for job in jobs
+        if isinstance(target := job.spec.target, CommandTarget)
+        and target.all_runners
+        and (names := list_drained(reader.list_runners(job.namespace), target))
     ]
 
 

@@ -94,7 +94,13 @@ def combine_results(results: Mapping[str, WorkerResult], not_reached: int) -> Wo
     if not failed:
         return WorkerResult(details=numbers)
     # A retry repeats every failed share, so one that may have done its work must prevent it.
-    rank = {ErrorKind.EXPECT: 2, ErrorKind.RUNNER_LOST: 1, ErrorKind.CANCELLED: -1}
+    # A timeout ranks below an exit, so that both must be in `retry.on` if the hosts have both.
+    rank = {
+        ErrorKind.EXPECT: 2,
+        ErrorKind.RUNNER_LOST: 1,
+        ErrorKind.TIMEOUT: -1,
+        ErrorKind.CANCELLED: -2,
+    }
     worst = max(
         failed.values(), key=lambda result: rank.get(result.error_kind or ErrorKind.EXIT, 0)
     )
@@ -104,11 +110,11 @@ def combine_results(results: Mapping[str, WorkerResult], not_reached: int) -> Wo
         error += f", and did not go on to {not_reached} more"
     started = any(result.started for result in results.values())
     retry = worst.retry
-    if worst.error_kind is ErrorKind.EXIT and any(
+    if any(
         result.error_kind is ErrorKind.TIMEOUT and result.retry is False
         for result in failed.values()
     ):
-        retry = False  # `exit_status` would otherwise repeat the share that timed out.
+        retry = False  # `exit` would otherwise repeat the share that timed out.
     return WorkerResult(
         error_kind=worst.error_kind,
         error=error,

@@ -5,6 +5,7 @@ started. It is assigned only once per runner, so it never starts twice on the sa
 """
 
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 from typing import Any
 
 from msgspec import to_builtins
@@ -124,6 +125,12 @@ def _list_wanted(run: DeferredRun, registered: Sequence[Runner]) -> list[str]:
     return [name for name in matching if is_wanted_on(run, name)]
 
 
+def list_drained(registered: Sequence[Runner], target: CommandTarget) -> list[str]:
+    """Return the runners that a command selects, but that take no work."""
+    drained = (own.name for own in registered if own.drained and own.is_selected_by(target))
+    return rolling_runs.sort_naturally(drained)
+
+
 def assign_to_runner(
     run: DeferredRun, name: str, progress: RunnerProgress, registered: Sequence[Runner], now: Millis
 ) -> DeferredRun:
@@ -145,6 +152,9 @@ def assign_to_runner(
             )
             return deferred.finish(update_attempt(run, details={}), not_started_result(error), now)
         run = _begin(run, target, ALL_RUNNERS if target.all_runners else name, now)
+        if target.all_runners:
+            drained = (own for own in list_drained(registered, target) if is_wanted_on(run, own))
+            run = update_attempt(run, drained=tuple(drained))
     # The job may have been edited while the attempt waited.
     secrets = dict.fromkeys((*run.attempt.secrets, *(secret for _, secret in target.secret_refs())))
     run = update_attempt(run, secrets=tuple(secrets))
@@ -165,6 +175,7 @@ def _begin(run: DeferredRun, target: CommandTarget, worker: str, now: Millis) ->
         number_rules=spec.number_rules if spec else None,
         output_scan=start_scan(spec.outputs if spec else ()),
         target_hash="" if target.at_once is None else rolling_runs.identify_target(target),
+        work_hash=rolling_runs.identify_work(target) if target.all_runners else "",
     )
     return deferred.assign_worker(run, worker, now)
 
@@ -351,5 +362,13 @@ def is_wanted_on(run: DeferredRun, name: str) -> bool:
     execution, context = run.execution, run.execution.context or NO_CONTEXT
     if (allowed := context.runners or list_bound_runners(run)) and name not in allowed:
         return False
-    statuses = {attempt.shares.get(name, {}).get("status") for attempt in execution.attempts}
-    return name not in context.done_runners and statuses.isdisjoint({"succeeded", "skipped"})
+    target = command_target(run)
+    since_edit = list(
+        takewhile(
+            lambda attempt: target is None or rolling_runs.has_same_work(attempt, target),
+            reversed(execution.attempts),
+        )
+    )
+    was_done = name in context.done_runners and len(since_edit) == len(execution.attempts)
+    statuses = {attempt.shares.get(name, {}).get("status") for attempt in since_edit}
+    return not was_done and statuses.isdisjoint({"succeeded", "skipped"})

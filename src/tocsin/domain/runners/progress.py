@@ -1,5 +1,6 @@
 """How far each runner has come with its share of a command attempt."""
 
+from collections.abc import Mapping
 from typing import Any
 
 from msgspec import convert
@@ -83,6 +84,12 @@ def host_json(progress: RunnerProgress) -> dict[str, Any]:
 def share_json(progress: RunnerProgress) -> dict[str, Any]:
     """Return what users see of one runner's share of a run on all runners."""
     return host_json(progress) | _status_json(progress) | _turn_json(progress)
+
+
+def has_started(share: Mapping[str, Any]) -> bool:
+    """Whether a share of an ended attempt, as ``share_json`` gives it, has begun its command."""
+    is_ended = share.get("status") in {"succeeded", "failed", "cancelled"}
+    return is_ended and share.get("started") is not False
 
 
 def _status_json(progress: RunnerProgress) -> dict[str, Any]:

@@ -15,11 +15,12 @@ from msgspec.structs import replace
 
 from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun, WorkerResult
 from tocsin.domain.executions.after_attempt import cancellation_reason
-from tocsin.domain.executions.model import ErrorKind, Execution, Reason
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.json_text import json_text
 from tocsin.domain.runners.progress import RunnerProgress
 from tocsin.domain.targets.base import Target
+from tocsin.domain.targets.command import CommandTarget
 
 type Shares = Mapping[str, RunnerProgress]
 
@@ -34,6 +35,30 @@ def sort_naturally(names: Iterable[str]) -> list[str]:
 def identify_target(target: Target) -> str:
     """Return a value that each edit of a target changes."""
     return blake2b(json_text(target.to_json()).encode(), digest_size=8).hexdigest()
+
+
+def identify_work(target: CommandTarget) -> str:
+    """Return a value that changes with what a command does on a host, and not with its limits."""
+    work = [target.command, target.shell, target.args, sorted(target.env.items()), target.stdin]
+    return blake2b(json_text(work).encode(), digest_size=8).hexdigest()
+
+
+def has_same_work(attempt: Attempt, target: Target) -> bool:
+    """Whether an attempt ran a target's present command, as far as that is recorded."""
+    return not attempt.work_hash or (
+        isinstance(target, CommandTarget) and attempt.work_hash == identify_work(target)
+    )
+
+
+def is_rolling_run(run: Execution) -> bool:
+    """Whether the hosts of a run have taken turns."""
+    return any("turn" in share for attempt in run.attempts for share in attempt.shares.values())
+
+
+def has_stopped_halfway(run: Execution) -> bool:
+    """Whether a rolling run has reached a host, and ended without succeeding on all."""
+    is_unsuccessful = not run.live and run.state is not State.SUCCEEDED
+    return is_unsuccessful and run.first_started_attempt is not None and is_rolling_run(run)
 
 
 def line_up(names: Iterable[str], before: Shares, at_once: int, now: Millis) -> Shares:

@@ -5,8 +5,9 @@ leaves what an operator needs: ids in paths, a body's ``key`` and numbers such a
 """
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
+from urllib.parse import unquote
 
 from tocsin.domain.secrets import redaction
 from tocsin.domain.secrets.credential_names import UNAMBIGUOUS, is_credential_name
@@ -17,6 +18,7 @@ if TYPE_CHECKING:
 
 _ENDS_AS_CREDENTIAL = re.compile(rf"{UNAMBIGUOUS}$", re.IGNORECASE)
 _PARAMETER = re.compile(r"(?<=[?&])([^=&?]+)=([^&]*)")
+_SCHEME = re.compile(r"^(?:Bearer|Basic|Token) ", re.IGNORECASE)
 _PROBE = "Pr0be4Cred3ntialValue"
 """Looks like a credential, to find out whether a place is masked."""
 
@@ -30,6 +32,39 @@ def mask_target(target: Mapping[str, Any]) -> dict[str, Any]:
         name: _MASKS[name](value) if value is not None and name in _MASKS else value
         for name, value in target.items()
     }
+
+
+def list_typed_credentials(target: Mapping[str, Any]) -> set[str]:
+    """Return the values that ``mask_target`` hides, also without a scheme or URL encoding."""
+    found = set(_list_hidden(target, mask_target(target)))
+    found.update(_SCHEME.sub("", value) for value in tuple(found))
+    found.update(map(unquote, tuple(found)))
+    return {value for value in found if "{{" not in value}
+
+
+def _list_hidden(value: Any, masked: Any) -> Iterator[str]:
+    if value == masked:
+        return
+    pairs: Iterable[tuple[Any, Any]]
+    if isinstance(value, Mapping):
+        pairs = ((item, masked[key]) for key, item in value.items())
+    elif isinstance(value, list | tuple):
+        pairs = zip(value, masked, strict=True)
+    else:
+        yield from _list_gaps(str(value), masked.split(MASK))
+        return
+    for pair in pairs:
+        yield from _list_hidden(*pair)
+
+
+def _list_gaps(text: str, kept: Sequence[str]) -> Iterator[str]:
+    """Yield what lies between the parts of a text that masking has ``kept``."""
+    start, end = len(kept[0]), len(text) - len(kept[-1])
+    for part in filter(None, kept[1:-1]):
+        if (at := text.find(part, start + 1, end)) >= 0:
+            yield text[start:at]
+            start = at + len(part)
+    yield text[start:end]
 
 
 def restore_credentials(

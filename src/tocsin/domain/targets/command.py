@@ -11,7 +11,7 @@ from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.duration import Duration
 from tocsin.domain.executions.keywords import Keywords, keywords_from_json, keywords_to_json
 from tocsin.domain.executions.model import Attempt, ErrorKind
-from tocsin.domain.executions.retry_policy import EXIT_STATUS, RetryPolicy
+from tocsin.domain.executions.retry_policy import COMMAND_TIMEOUT, EXIT_STATUS, RetryPolicy
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.secrets.credential_patterns import mask_credentials
@@ -166,13 +166,9 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     @classmethod
     @override
     def describe_retries(cls, data: Mapping[str, Any], conditions: Sequence[str]) -> str:
-        causes = []
-        if "exit" in conditions:
-            causes += ["exit", "timeout"]
-        elif EXIT_STATUS in conditions:
-            causes.append(EXIT_STATUS)
-        if "keyword" in conditions:
-            causes.append("keyword")
+        causes = [
+            on for on in conditions if on in {"exit", EXIT_STATUS, COMMAND_TIMEOUT, "keyword"}
+        ]
         if data.get("on_silence") == "retry":
             causes.append("silence")
         return (

@@ -158,7 +158,7 @@ def _import_job(
             **common,
             target=selection | {"timeout": None if timeout in {"0", "0s"} else timeout},
             retry={"max_attempts": min(retries + 1, 100)}
-            | ({"on": ["exit", "timeout"]} if retries else {}),
+            | ({"on": ["exit", "command_timeout"]} if retries else {}),
             overlap=overlap,
             metadata=metadata,
         )

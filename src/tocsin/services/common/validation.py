@@ -181,7 +181,7 @@ def to_field_problem(
         case "extra_forbidden":
             message, code = _describe_unknown_field(path, schema, read_only)
         case "string_type" | "string_too_short" if _is_status_rule_path(path):
-            message = 'must be a string such as "2xx", "404" or "500-504"'
+            message = 'must be a status such as 404, or a range such as "2xx" or "500-504"'
             code = "type" if kind == "string_type" else "too_short"
         case _ if kind in _TYPES:
             message, code = _TYPES[kind], "type"

@@ -8,9 +8,11 @@ from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult
 from tocsin.domain.deferred.report_token import ReportToken
 from tocsin.domain.errors import NotFound, StoreUnavailable
-from tocsin.domain.executions.output_keywords import check_output, scan_masked_output, search_output
+from tocsin.domain.executions.output_keywords import check_output, search_output
+from tocsin.domain.executions.typed_masks import find_typed_mask
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
@@ -54,7 +56,7 @@ class DeferredService:
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = search_output(deferred.heartbeat(run, now), data, offset)
-            return scan_masked_output(masker.append(run, data, offset))
+            return masker.append(run, data, offset)
 
         return await self.update(found.execution.id, found.attempt.number, decide)
 
@@ -65,7 +67,7 @@ class DeferredService:
         masked = await masker.mask_result(result, found.attempt.namespace)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
-            run = scan_masked_output(masker.flush(run))
+            run = masker.flush(run)
             return deferred.finish(run, check_output(run, masked, now), now)
 
         return await self.update(found.execution.id, found.attempt.number, decide)
@@ -107,7 +109,8 @@ class DeferredService:
         if secret is not None and run.attempt.encrypted_tokens:
             values += decrypt_tokens(run.attempt.encrypted_tokens, secret)
             cipher = report_cipher(secret)
-        return ReportMasker(values, secret, cipher)
+        typed = find_typed_mask(run.job.spec.target) if run.job else Mask(())
+        return ReportMasker(values, secret, cipher, typed)
 
 
 def unknown_run_error() -> NotFound:

@@ -47,12 +47,16 @@ class ReportMasker:
     """Masks secrets in the output and the result of one attempt.
 
     If a chunk ends with the start of a secret, that part is stored encrypted until the next chunk.
+    The job's ``typed`` credentials are masked last, when the output has been searched for outputs.
     """
 
-    def __init__(self, secrets: Sequence[str], token: str | None, cipher: Cipher | None) -> None:
+    def __init__(
+        self, secrets: Sequence[str], token: str | None, cipher: Cipher | None, typed: Mask
+    ) -> None:
+        self._typed = typed
         self._mask = Mask(secrets if token is None else [*secrets, token])
         # The random token holds nothing back, or output would appear at random times.
-        self._partial_secret_length = Mask(secrets).partial_secret_length
+        self._partial_secret_length = Mask([*secrets, *typed.values]).partial_secret_length
         self._cipher = cipher
 
     def append(self, run: DeferredRun, data: bytes, offset: int | None) -> DeferredRun:
@@ -67,7 +71,7 @@ class ReportMasker:
             run = self.flush(run)
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
         text = self._mask(decoder.decode(self._decrypt_buffered_output(run) + data))
-        ready = len(text) - self._partial_secret_length(text)
+        ready = len(text) - self._partial_secret_length(self._typed(text))
         run = update_attempt(
             run,
             output_offset=expected + skipped + len(data),
@@ -76,12 +80,12 @@ class ReportMasker:
             ),
         )
         if ready or skipped:
-            run = replace(run, output=(*run.output, NewOutput(text=text[:ready], skipped=skipped)))
+            run = self._add(run, text[:ready], skipped=skipped)
         return self.flush(run) if run.attempt.reported else run
 
     def append_lines(self, run: DeferredRun, lines: bytes, share: OutputShare) -> DeferredRun:
         """Mask whole lines of one of several runners, and append them to a run's output."""
-        text = self._mask(lines.decode(errors="replace"))
+        text = self._typed(self._mask(lines.decode(errors="replace")))
         new = (NewOutput(text=text, share=share),) if text else ()
         return replace(run, output=(*run.output, *new))
 
@@ -90,14 +94,21 @@ class ReportMasker:
         if not run.attempt.buffered_output:
             return run
         buffered = self._decrypt_buffered_output(run).decode(errors="replace")
-        text = self._mask(buffered, truncated=True)
         run = update_attempt(run, buffered_output="")
-        return replace(run, output=(*run.output, NewOutput(text=text)))
+        return self._add(run, self._mask(buffered, truncated=True), truncated=True)
+
+    def _add(
+        self, run: DeferredRun, text: str, *, skipped: int = 0, truncated: bool = False
+    ) -> DeferredRun:
+        if (scan := run.attempt.output_scan) is not None:
+            run = update_attempt(run, output_scan=scan.read(text, after_gap=bool(skipped)))
+        new = NewOutput(text=self._typed(text, truncated=truncated), skipped=skipped)
+        return replace(run, output=(*run.output, new))
 
     async def mask_result(self, result: WorkerResult, namespace: str) -> WorkerResult:
         """Mask the error and the details of a result."""
         error, details = await mask_json(self._mask, [result.error, result.details], namespace)
-        return replace(result, error=error, details=details)
+        return replace(result, error=error and self._typed(error), details=details)
 
     def _encrypt_buffered_output(self, run: DeferredRun, data: bytes) -> str:
         if not data or self._cipher is None:  # Without a master key there are no secrets.

@@ -26,8 +26,11 @@ from tocsin.domain.periods.effects import overtakes_schedule
 from tocsin.domain.periods.identity import PeriodKey, period_key
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.refusals import OnRepeat, refuses_trigger
-from tocsin.domain.periods.repeats import find_done_runners
-from tocsin.domain.periods.warnings import warn_of_trigger, warn_of_unstarted_children
+from tocsin.domain.periods.warnings import (
+    warn_of_drained_hosts,
+    warn_of_trigger,
+    warn_of_unstarted_children,
+)
 from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.secrets.credential_patterns import MASK
 from tocsin.domain.secrets.typed_credentials import restore_credentials
@@ -157,13 +160,15 @@ def _place_trigger(
         run = name_period(reader, job, run, fire_time)
         # It makes up for that period as a retry does, so it spares the hosts that have done it.
         (period,) = reader.load_periods(job, [period_key(job.spec, run)]).values()
-        context = update_context(run.context, done_runners=find_done_runners(period))
+        context = update_context(run.context, done_runners=period.done_runners)
         run = structs.replace(run, context=context)
         key = PeriodKey(run.logical_time)
         for child in (child for child in children if child.spec.schedule.is_on_demand):
             own = reader.load_periods(child, [key])[key]
             covered |= {child.id} if own.runs and not own.awaits_parents else set()
     warnings = warn_of_trigger(reader, job, run, on_repeat=OnRepeat.RUN)
+    if not run.is_narrowed:
+        warnings += warn_of_drained_hosts(reader, [job])
     return _Placed(run, warnings, children, covered)
 
 

@@ -5,7 +5,7 @@ Further rules are in ``definitions`` and ``targets``. A null field counts as omi
 
 from typing import Annotated, Any, Final, Literal, Required, TypeAlias
 
-from pydantic import Field, WithJsonSchema, with_config
+from pydantic import BeforeValidator, Field, WithJsonSchema, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.dependencies.model import MAX_PARENTS, ON_MISS, ON_SUCCESS
@@ -39,9 +39,15 @@ NAME_PATTERN: Final = "^[a-z0-9][a-z0-9._-]{0,99}$"
 OverlapName: TypeAlias = Literal["allow", "skip", "queue", "replace"]
 DeliveryName: TypeAlias = Literal["at_least_once", "at_most_once"]
 MisfireName: TypeAlias = Literal["latest", "all", "skip"]
-RuleList: TypeAlias = Annotated[
-    list[Annotated[str, Field(min_length=3, max_length=20)]], Field(max_length=50)
+_RuleText: TypeAlias = Annotated[str, Field(min_length=3, max_length=20)]
+_Rule: TypeAlias = Annotated[
+    _RuleText,
+    BeforeValidator(
+        lambda rule: str(rule) if type(rule) is int else rule,
+        json_schema_input_type=_RuleText | Annotated[int, Field(ge=100, le=599)],
+    ),
 ]
+RuleList: TypeAlias = Annotated[list[_Rule], Field(max_length=50)]
 
 
 def _nullable(schema: dict[str, Any]) -> dict[str, Any]:
@@ -218,8 +224,8 @@ class RetryIn(TypedDict, total=False):
         RuleList | None,
         Field(
             description="Errors to retry: `connection`, `dns`, `tls`, `timeout`, `protocol`, "
-            "`blocked`, `exit`, `exit_status`, `keyword`, and codes such as `5xx`, `429`, "
-            "`500-504`. For a command, `exit` includes its timeout, and `exit_status` does not. "
+            "`blocked`, `keyword`, and codes such as `5xx`, `429`, `500-504`. For a command, "
+            "`exit` or `exit_status` retries a failure, and `command_timeout` its timeout. "
             "`too_large` is accepted but never matches."
         ),
     ]

@@ -15,7 +15,6 @@ from tocsin.domain.errors import Conflict, StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.executions.output_keywords import (
     add_found_keywords,
-    scan_masked_output,
     search_output,
 )
 from tocsin.domain.instant import Millis
@@ -254,7 +253,7 @@ class CommandRunService:
             run = command_runs.heartbeat(run, runner.name, now)
             run = search_output(run, data, offset, runner.name)
             if run.attempt.worker != ALL_RUNNERS:
-                return scan_masked_output(masker.append(run, data, offset))
+                return masker.append(run, data, offset)
             lines = command_runs.prefix_output_lines(run, runner.name, data, offset)
             return masker.append_lines(*lines)
 
@@ -271,7 +270,7 @@ class CommandRunService:
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = add_found_keywords(run, runner.name, failure=failure, success=success)
-            run = scan_masked_output(masker.flush(run))
+            run = masker.flush(run)
             return command_runs.finish(run, runner.name, result, now)
 
         run = await self._update_run(found, decide)

@@ -11,7 +11,7 @@ from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason, TriggerKind
-from tocsin.domain.executions.unknown_outcomes import PROXY_TIMEOUTS, may_have_worked
+from tocsin.domain.executions.unknown_outcomes import has_proxy_timed_out, may_have_worked
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
@@ -113,7 +113,7 @@ def _advise_on_timeouts(calls: Sequence[Attempt]) -> str | None:
     # worker has not reported, not that the call was slow.
     requests = [call for call in calls if call.timings and call.http_status != 202]
     is_own = any(call.error_kind is ErrorKind.TIMEOUT for call in requests)
-    if not (is_own or any(call.http_status in PROXY_TIMEOUTS for call in requests)):
+    if not (is_own or any(map(has_proxy_timed_out, requests))):
         return None
     whose, condition = ("job's", "timeout") if is_own else ("proxy's", "5xx")
     remedy = f"If it needs longer, raise the {whose} timeout."

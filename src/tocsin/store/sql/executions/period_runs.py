@@ -95,7 +95,10 @@ HAS_NO_RESPONSE = or_(
     & ~json_ends_with(_run.attempts, "sent", value=False),
     (_run.error_kind == ErrorKind.EXIT.value) & _run.attempts.contains('"signal":'),
     (_run.error_kind == ErrorKind.HTTP_STATUS.value)
-    & or_(*(_run.attempts.contains(f'"http_status":{status}') for status in GATEWAY_ERRORS)),
+    & or_(
+        _run.attempts.contains('"router_timeout":'),
+        *(_run.attempts.contains(f'"http_status":{status}') for status in GATEWAY_ERRORS),
+    ),
     _run.reason.in_(sorted(reason.value for reason in ABORTS)) & _run.owner.is_not(None),
 )
 """Preselects the runs for ``has_unknown_outcome``. An outage leaves any number of unsent calls."""
@@ -131,6 +134,7 @@ _NEWEST_STARTED = (
     .order_by(_run.id.desc())
     .limit(NEWEST_READ)
 )
+_NEWEST_CALLS = _NEWEST_STARTED.limit(100)
 
 
 def _unsuccessful(state: State) -> Select[Any]:
@@ -298,6 +302,11 @@ def load_scheduled_runs(
 def load_newest_successes(conn: Connection, job_id: str, first: Millis = 0) -> list[Execution]:
     """Load a job's last few successes that were created from a time on."""
     return _fetch(conn, _NEWEST_SUCCESSES, job_id, first)
+
+
+def load_newest_calls(conn: Connection, job_id: str) -> list[Execution]:
+    """Implement ``PeriodReader.list_newest_calls``."""
+    return _fetch(conn, _NEWEST_CALLS, job_id, 0)
 
 
 def load_last_start(conn: Connection, job_id: str) -> Millis | None:

@@ -25,6 +25,7 @@ from tocsin.domain.periods.state import (
     PeriodState,
     derive_period,
 )
+from tocsin.domain.runners.rolling_runs import has_same_work
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.schedule.zones import local_day
 from tocsin.store.sql.common.ids import CHUNK
@@ -132,7 +133,8 @@ def _find_done_singly(
         and not params_variant(job.spec, (run.context or NO_CONTEXT).params)
     ]
     attempts = (attempt for run in load_whole_runs(conn, ids) for attempt in run.attempts)
-    shares = (share for attempt in attempts for share in attempt.shares.items())
+    current = (attempt for attempt in attempts if has_same_work(attempt, job.spec.target))
+    shares = (share for attempt in current for share in attempt.shares.items())
     return tuple(sorted({name for name, share in shares if share.get("status") == "succeeded"}))
 
 

@@ -18,6 +18,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.bulk_pauses import BULK_PAUSE_FORMAT, is_bulk_pause
 from tocsin.domain.periods.doubts import add_doubts
+from tocsin.domain.periods.hosts import add_hosts
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.inputs import skip_times_without_input
 from tocsin.domain.periods.marks import Mark, Pause
@@ -47,6 +48,7 @@ from tocsin.store.sql.dependencies.unfinished_starts import (
 from tocsin.store.sql.executions.period_runs import (
     load_failed_windows,
     load_last_start,
+    load_newest_calls,
     load_newest_runs,
     load_newest_successes,
     load_runs,
@@ -141,7 +143,8 @@ class SqlPeriodReader(PeriodReader):
         known = self._periods.setdefault((job.id, for_children), {})
         if missing := [key for key in keys if key not in known]:
             derived = self.derive_periods(job, missing, for_children=for_children)
-            known |= add_doubts(self, job, skip_times_without_input(self, job, derived))
+            judged = add_hosts(self, job, skip_times_without_input(self, job, derived))
+            known |= add_doubts(self, job, judged)
         return {key: known[key] for key in keys}
 
     @override
@@ -322,6 +325,10 @@ class SqlPeriodReader(PeriodReader):
         if self._summarize(job.id).latest_run < first:
             return []
         return load_newest_successes(self._conn, job.id, first)
+
+    @override
+    def list_newest_calls(self, job: Job) -> Sequence[Execution]:
+        return load_newest_calls(self._conn, job.id)
 
     @override
     def load_inputs(self, run: Execution) -> Execution:
