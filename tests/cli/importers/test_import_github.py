@@ -58,6 +58,8 @@ def test_a_step_that_followed_another_is_paused(convert):
     [
         (workflow("curl a.example", "npm test"), "'step 2' runs something other"),
         (workflow("echo $(rm a)", "curl a.example"), "'step 1' runs something other"),
+        (workflow("curl a.example", {"parallel": [{"run": "make"}]}), "(it has parallel)"),
+        (workflow("curl a.example", {"name": "Join", "wait-all": None}), "'Join' has neither"),
         (workflow({"uses": "actions/setup-node@v4"}), "it uses actions/setup-node@v4"),
         (workflow("curl -u ${{ github.token }} a.example"), "the token that GitHub issues"),
         (workflow("curl a.example/${{ github.sha }}"), "which only GitHub knows"),
@@ -77,6 +79,20 @@ def test_other_work_becomes_a_monitor_with_the_step_to_paste(convert, content, r
     (step,) = pasted["report-work"]["steps"] if "strategy" in reason else pasted
     assert "${{ secrets.TOCSIN_PING_URL }}/work/${{ " in step["run"]
     assert "--retry 7 --retry-connrefused" in step["run"]
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        pytest.param({"run": "echo done"}, id="it only logs"),
+        pytest.param({"uses": "actions/checkout@v6", "with": {"ref": "a"}}, id="it only reads"),
+        pytest.param({"if": "inputs.all", "parallel": [{"run": "make"}]}, id="it does not run"),
+    ],
+)
+def test_a_step_without_work_leaves_the_request_a_job(convert, step):
+    result = convert(workflow("curl a.example", step))
+    assert (len(result.jobs), result.monitors) == (1, [])
+    assert "not imported" not in result.text
 
 
 def test_a_workflow_without_a_schedule_is_reported(convert):

@@ -59,6 +59,7 @@ GITHUB = {
     "on": {"schedule": [{"cron": "0 3 * * *"}]},
     "jobs": {"bill": {"runs-on": "ubuntu-latest", "steps": [{"id": "a", "run": f"curl {URL}"}]}},
 }
+GITHUB_LOGGING = GITHUB | {"jobs": {"bill": {"steps": [{"run": "echo"}, {"run": f"curl {URL}"}]}}}
 PING_URL = "https://hc-ping.com/803f680d-e89b-492b-82ef-2be7b774a92d"
 HEALTHCHECKS = {"checks": [{"name": "bill", "timeout": 60, "n_pings": 7, "ping_url": PING_URL}]}
 POD = "spec.jobTemplate.spec.template.spec"
@@ -78,6 +79,10 @@ CASES = {
     "aws_rule": (AWS_RULE, "1.Targets.0.HttpParameters.Body", "Target.HttpParameters.Body"),
     "app_engine_retries": (APP_ENGINE, "cron.0.retry_parameters.x", "retry_parameters.x"),
     "vercel_entry": (VERCEL, "crons.0.method", "method"),
+    "vercel_schedule": (VERCEL_SCHEDULES, "schedules.bill.service", "service"),
+    "github_workflow": (GITHUB, "hooks", "workflow.hooks"),
+    "github_job": (GITHUB, "jobs.bill.snapshot", "job.snapshot"),
+    "github_dropped_step": (GITHUB_LOGGING, "jobs.bill.steps.0.then", "then"),
     "github_schedule": (GITHUB, "on.schedule.0.jitter", "schedule.jitter"),
     "github_step": (GITHUB, "jobs.bill.steps.0.continue-on-error", "continue-on-error"),
     "healthchecks_check": (HEALTHCHECKS, "checks.0.tolerance", "tolerance"),

@@ -18,6 +18,7 @@ from tocsin.importers.fields import (
     get_mappings,
     get_text,
     get_text_mapping,
+    list_unknown_fields,
 )
 from tocsin.importers.formats import known_fields
 from tocsin.importers.formats.github_conditions import Value, expand_expressions, is_condition_true
@@ -198,23 +199,33 @@ def _find_calls(run: _Run) -> list[tuple[str, HttpCall]]:
     for field in _BEYOND_A_REQUEST:
         if run.job.get(field):
             raise Untranslatable(f"it has `{field}`")
-    calls, comments = [], []
+    around = {"workflow": run.workflow, "job": run.job}
+    calls, comments = [], [describe_unknown_fields(around, known_fields.GITHUB_JOB)]
     for number, step in enumerate(get_mappings(run.job, "steps"), 1):
         label = str(step.get("name") or f"step {number}")
         if not is_condition_true(step.get("if"), run.lookup):
             comments.append(_describe_dropped(label, step))
-        elif action := get_text(step, "uses"):
-            if not action.startswith("actions/checkout@"):
-                raise Untranslatable(f"it uses {action}")
-        elif call := _convert_step(run, step, label):
-            unknown = describe_unknown_fields(step, known_fields.GITHUB_STEP)
+            continue
+        unknown = describe_unknown_fields(step, known_fields.GITHUB_STEP)
+        if call := _convert_step(run, step, label):
             calls.append((label, call.with_comments(unknown)))
+        else:
+            comments.append(unknown)
     if not calls:
         raise Untranslatable("it makes no request")
     return [(label, call.with_comments(*comments)) for label, call in calls]
 
 
 def _convert_step(run: _Run, step: Mapping[str, Any], label: str) -> HttpCall | None:
+    """Return a step's request, or ``None`` if it is known to do no work."""
+    if action := get_text(step, "uses"):
+        if not action.startswith("actions/checkout@"):
+            raise Untranslatable(f"it uses {action}")
+        return None
+    if "run" not in step:
+        unknown = ", ".join(list_unknown_fields(step, known_fields.GITHUB_STEP[""].split()))
+        instead = f" (it has {unknown})" if unknown else ""
+        raise Untranslatable(f"'{label}' has neither `run` nor `uses`{instead}")
     environment: dict[str, str] = {}
     lookup = partial(run.lookup, environment=environment)
     shell, limits = "", []

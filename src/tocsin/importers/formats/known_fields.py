@@ -14,7 +14,12 @@ APP_ENGINE = {
 VERCEL = {"": "path schedule"}
 
 GITHUB_SCHEDULE = {"schedule": "cron timezone"}
-GITHUB_STEP = {"": "id name if run shell env timeout-minutes working-directory"}
+GITHUB_JOB = {
+    "workflow": "name run-name on permissions env defaults concurrency jobs",
+    "job": """name if needs runs-on environment permissions env defaults concurrency outputs steps
+    timeout-minutes""",
+}
+GITHUB_STEP = {"": "id name if run uses with shell env timeout-minutes working-directory"}
 
 HEALTHCHECKS = {
     "": """name slug tags desc grace timeout schedule tz manual_resume methods channels status
