@@ -41,6 +41,7 @@ _FIELDS = (
     (Format.EVENTBRIDGE, "Rules"),
     (Format.TERRAFORM, "terraform_version"),
     (Format.KUBERNETES, "apiVersion"),
+    (Format.VERCEL, "schedules"),
 )
 """Top-level fields that identify a format; the first match wins."""
 
@@ -114,16 +115,22 @@ def detect_text_format(text: str) -> Format | None:
 
 def detect_document_format(documents: list[Any]) -> Format:
     """Return the format of JSON or YAML documents; raise ``InvalidFile`` if it is unsupported."""
+    if formats := list_document_formats(documents):
+        return formats[0]
+    raise _unsupported_format_error()
+
+
+def list_document_formats(documents: list[Any]) -> list[Format]:
+    """Return each format of which JSON or YAML documents have a field, the likeliest first."""
     fields = {
         name
         for document in flatten_documents(documents)
         if isinstance(document, dict)
-        for name in document
+        for name, value in document.items()
+        # Other products, such as Azure Pipelines, have a list of this name.
+        if name != "schedules" or isinstance(value, dict)
     }
-    for kind, field in _FIELDS:
-        if field in fields:
-            return kind
-    raise _unsupported_format_error()
+    return [kind for kind, field in _FIELDS if field in fields]
 
 
 def _unsupported_format_error() -> InvalidFile:

@@ -55,6 +55,7 @@ APP_ENGINE = {
     ]
 }
 VERCEL = {"crons": [{"path": "/bill", "schedule": "0 3 * * *"}]}
+VERCEL_SCHEDULES = {"schedules": {"bill": {"path": "/bill", "schedule": "0 3 * * *"}}}
 GITHUB = {
     "on": {"schedule": [{"cron": "0 3 * * *"}]},
     "jobs": {"bill": {"runs-on": "ubuntu-latest", "steps": [{"id": "a", "run": f"curl {URL}"}]}},

@@ -11,7 +11,8 @@ APP_ENGINE = {
     "retry_parameters": "job_retry_limit job_age_limit min_backoff_seconds max_backoff_seconds",
 }
 
-VERCEL = {"": "path schedule"}
+VERCEL_CRON = {"": "path schedule"}
+VERCEL_SCHEDULE = {"": "path schedule timezone jitter requestMethod"}
 
 GITHUB_SCHEDULE = {"schedule": "cron timezone"}
 GITHUB_JOB = {
