@@ -11,6 +11,7 @@ from tocsin.importers.detection import (
     detect_document_format,
     detect_text_format,
     is_cronicle_export,
+    list_document_formats,
 )
 from tocsin.importers.discovery.crontab import Crontab, make_crontab
 from tocsin.importers.discovery.user_column import Certainty
@@ -114,7 +115,20 @@ def _choose_reader(
         raise MissingBase(
             "it has paths without a host", hint="Pass --base https://shop.example.com"
         )
-    return kind, partial(_READERS[kind], documents)
+    return kind, partial(_read_documents, kind, documents)
+
+
+def _read_documents(kind: Format, documents: list[Any], collector: ImportCollector) -> None:
+    """Read the documents of one format. Its reader would ignore those of another in silence."""
+    own = []
+    for number, document in enumerate(documents, 1):
+        formats = list_document_formats([document])
+        if formats and kind not in formats and len(documents) > 1:
+            reason = f"its format is {formats[0]}, not {kind}; import it separately"
+            collector.skip(f"document {number}", reason)
+        else:
+            own.append(document)
+    _READERS[kind](own, collector)
 
 
 def _make_clear_crontab(text: str, path: str, options: ImportOptions) -> Crontab:

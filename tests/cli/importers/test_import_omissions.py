@@ -1,5 +1,6 @@
 """``tocsin import`` reports what it leaves out or cannot decide."""
 
+import json
 import re
 
 import hcl2.parser
@@ -36,6 +37,19 @@ STAGED = 'variable "stage" { default = "dev" }\n' + job("var.stage")
 )
 def test_a_difference_is_reported(convert, content, message):
     assert message in convert(content).text
+
+
+@pytest.mark.parametrize(
+    ("other", "is_reported"),
+    [
+        pytest.param(BILL, True, id="one reader would ignore the other's schedule"),
+        pytest.param(RULE, False, id="documents of one format belong together"),
+        pytest.param({"Rule": "a", "Targets": []}, False, id="also one that has no schedule"),
+    ],
+)
+def test_a_document_of_another_format_is_reported(convert, other, is_reported):
+    result = convert(f"---\n{json.dumps(RULE)}\n---\n{json.dumps(other)}\n")
+    assert ("document 2: its format is kubernetes" in result.text) == is_reported
 
 
 def test_an_unused_timezone_is_reported(convert):
