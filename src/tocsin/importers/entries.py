@@ -2,13 +2,21 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from hashlib import sha256
 from typing import Any
 
-from tocsin.domain.resources.import_source import SOURCE_KEY
+from tocsin.domain.resources.import_source import PASTED, PIPE, SOURCE_KEY, TARGET_KEY
+from tocsin.domain.secrets.typed_credentials import mask_target
 from tocsin.importers.commands.runner_file import CommandTable, command_keys, rescheduled_keys
 from tocsin.importers.names import make_name
 from tocsin.importers.options import ImportOptions
-from tocsin.importers.stable_names import NameRequest, assign_names, definition_keys, strip_hash
+from tocsin.importers.stable_names import (
+    NameRequest,
+    assign_names,
+    definition_keys,
+    make_key,
+    strip_hash,
+)
 
 NAME_MARKER = "\0name\0"
 """A placeholder in a comment, replaced with the job's or monitor's name once that is chosen."""
@@ -39,6 +47,11 @@ class ImportedEntry:
     def record_source(self, source: str) -> dict[str, Any]:
         """Return the definition with the file that it came from in its metadata."""
         metadata = self.definition.get("metadata", {}) | {SOURCE_KEY: source}
+        # The web UI asks before one paste replaces another, so a paste needs no hash.
+        if self.kind == "jobs" and source.endswith(PIPE) and source != PASTED:
+            # Viewers read the metadata, and must not be able to test guesses of a password.
+            target = make_key(mask_target(self.definition["target"]))
+            metadata[TARGET_KEY] = sha256(target.encode()).hexdigest()[:8]
         return self.definition | {"metadata": metadata}
 
 

@@ -53,3 +53,32 @@ async def test_a_credential_belongs_to_the_source_of_its_jobs(api, source, clien
         api.client, "plan", credentials=[credential | {"client_id": client}], jobs=jobs
     )
     assert (list(errors(plan)), "another account" in str(plan)) == (refused, warns)
+
+
+BILLING, NEWS = "https://shop.example/billing/mail", "https://shop.example/news/mail"
+BY_HAND, FILE, PASTE = {}, {"imported_from": "a"}, {"imported_from": "pasted text (pipe)"}
+PIPED = {"imported_from": "a (pipe)", "imported_target": "1"}
+PIPED_AGAIN = PIPED | {"imported_target": "2"}
+
+
+@table(
+    ("old", "new", "target", "is_replaced"),
+    {
+        "a job made by hand keeps its work": (BY_HAND, FILE, {"url": NEWS}, False),
+        "another body is other work": (BY_HAND, FILE, {"url": BILLING, "body": [1]}, False),
+        "so is another kind of target": (BY_HAND, FILE, {"log": "x"}, False),
+        "the same URL is the same work": (BY_HAND, FILE, {"url": BILLING, "method": "GET"}, True),
+        "a file may edit its own line": (FILE, FILE, {"url": NEWS}, True),
+        "a second pipe may be another file": (PIPED, PIPED_AGAIN, {"url": NEWS}, False),
+        "it may update the same work": (PIPED, PIPED_AGAIN, {"url": BILLING}, True),
+        "the output of a piped import may be edited": (PIPED, PIPED, {"url": NEWS}, True),
+        "the page asks before a paste replaces a paste": (PASTE, PASTE, {"url": NEWS}, True),
+        "a file written by hand names its jobs itself": (FILE, BY_HAND, {"url": NEWS}, True),
+    },
+)
+async def test_other_work_is_replaced_only_from_the_same_file(api, old, new, target, is_replaced):
+    await api.create(**job("mail", target={"url": BILLING}, metadata=old))
+    changed = job("mail", target=target, metadata=new, tags=["new"])
+    result = await send(api.client, "apply", jobs=[changed])
+    assert ((await api.get(f"{API}/jobs/mail"))["tags"] == ["new"]) == is_replaced
+    assert ("does other work" in errors(result).get("job/mail", "")) != is_replaced

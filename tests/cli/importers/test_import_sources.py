@@ -82,6 +82,15 @@ def test_what_has_no_source_is_replaced_and_a_pipe_gets_a_warning(pipeline, shel
     assert "may have been another file" in pipeline("-", "0 4 1 1 * /opt/backup.sh\n")
 
 
+def test_a_second_pipe_keeps_other_work_but_the_first_ones_output_may_be_edited(pipeline, shell):
+    pipeline("-", "0 3 1 1 * curl https://a.example/billing/mail\n")
+    shell.edit("billing", "invoices")
+    assert "1 updated" in shell.apply()
+    line = "0 3 1 1 * curl https://a.example/news/mail\n"
+    assert "does other work" in pipeline("-", line, status=5)
+    assert "1 created" in pipeline("-", line, export=True)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("host", ["a.example", "b.example"], ids=["same", "other"])
 def test_one_label_in_two_folders(pipeline, shell, host):

@@ -6,6 +6,12 @@ from typing import Any
 SOURCE_KEY = "imported_from"
 """The key in the resource's metadata."""
 
+TARGET_KEY = "imported_target"
+"""For a job from a pipe, the key of a hash of the target that the import gave it.
+
+The hash survives edits of the import's output, and so tells that output from another import's.
+"""
+
 PIPE = " (pipe)"
 """Ends the source of piped input, which different files can share."""
 
@@ -21,3 +27,8 @@ def read_source(definition: Mapping[str, Any]) -> str | None:
     metadata = definition.get("metadata")
     source = metadata.get(SOURCE_KEY) if isinstance(metadata, Mapping) else None
     return source if isinstance(source, str) else None
+
+
+def is_same_import(first: Mapping[str, Any], second: Mapping[str, Any]) -> bool:
+    """Whether the metadata of two imported jobs name the same file, or the same piped entry."""
+    return all(first.get(key) == second.get(key) for key in (SOURCE_KEY, TARGET_KEY))

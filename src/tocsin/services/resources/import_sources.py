@@ -1,10 +1,11 @@
-"""Keeps one imported file from replacing the resources of another."""
+"""Keeps one imported file from replacing the resources of another, or a job with other work."""
 
 from collections.abc import Sequence
 from typing import Any
 
 from tocsin.domain.errors import Conflict
-from tocsin.domain.resources.import_source import PASTED, PIPE, read_source
+from tocsin.domain.jobs.model import asks_same_work
+from tocsin.domain.resources.import_source import PASTED, PIPE, is_same_import, read_source
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Resource, Step, StepAction
@@ -15,9 +16,10 @@ _KEEP_BOTH = "to keep both, import with --prefix NAME, or with --existing and an
 async def find_replacing_steps(
     steps: Sequence[Step[Any]], stored: Handlers
 ) -> dict[Step[Any], Conflict]:
-    """Return an error for each imported step that would replace what another file imported.
+    """Return an error for each imported step that would replace what is not its file's.
 
-    Where that cannot be decided, the step gets a warning.
+    That is whatever another file imported, and a job that does other work and is not known to be
+    from the same file. Any other update of what a pipe or paste imported gets a warning.
     """
     sources = {
         step: source
@@ -34,6 +36,12 @@ async def find_replacing_steps(
                 f"was imported from {before}, and this one is from {source}; {_KEEP_BOTH}. "
                 f"If it is the same file, import with --source '{before}'"
             )
+        elif step.kind == JOB and _replaces_other_work(step):
+            origin = "may be from another file" if before else "was not imported"
+            refusals[step] = _error(
+                f"exists, does other work, and {origin}; {_KEEP_BOTH}. "
+                "If it is the same job, give it the new target first, or delete it"
+            )
         elif before == PASTED:
             step.warning = step.warning or "replaces an earlier paste; a name prefix keeps both"
         elif before and source.endswith(PIPE):
@@ -42,6 +50,13 @@ async def find_replacing_steps(
                 "import with --source NAME to tell files apart"
             )
     return refusals
+
+
+def _replaces_other_work(step: Step[Any]) -> bool:
+    if step.before is None or step.after is None:
+        return False
+    old, new = step.before.stored.spec, step.after.stored.spec
+    return not (asks_same_work(old, new) or is_same_import(old.metadata, new.metadata))
 
 
 async def _check_credentials(
