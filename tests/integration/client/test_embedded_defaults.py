@@ -4,11 +4,16 @@ import asyncio
 import sys
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
+from typing import TYPE_CHECKING
 
 import pytest
+from fastapi import Request
 
 from tocsin import APSCHEDULER_DEFAULTS, Conflict, Node, run_later, scheduled
 from tocsin.node.embedded.defaults import apply_defaults, read_defaults
+
+if TYPE_CHECKING:
+    from tocsin.client import Received
 
 
 async def test_with_apschedulers_defaults_a_function_neither_repeats_nor_overlaps(
@@ -118,3 +123,23 @@ async def test_an_edit_of_a_declared_job_warns_that_a_start_undoes_it(database, 
         assert "declares this job" not in caplog.text
         await node.client.jobs.update("nightly", cron="30 5 29 2 *")
         assert "the program 'shop' declares this job" in caplog.text
+
+
+async def test_a_parameters_type_need_not_exist_when_the_program_runs(database):
+    calls = asyncio.Queue()
+
+    @scheduled(on_demand=True)
+    async def greet(call: Received, user_id: int):
+        calls.put_nowait((call.job, user_id))
+
+    async with Node(database=database):
+        job = run_later(greet, timedelta(), args=[6])
+        assert await asyncio.wait_for(calls.get(), 60) == (job.name, 6)
+
+
+def test_a_routes_request_is_still_recognized_beside_a_type_that_does_not_exist(database):
+    @scheduled(on_demand=True)
+    def route(call: Received, request: Request): ...
+
+    with pytest.raises(TypeError, match="needs the argument request"), Node(database=database):
+        pass

@@ -4,6 +4,7 @@ import inspect
 import json
 import logging
 import re
+from annotationlib import Format
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -183,13 +184,21 @@ def _iter_routes(app: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield path, route
 
 
+def read_signature(function: Callable[..., Any]) -> inspect.Signature:
+    """Return the signature of a user's function, whose annotations may name undefined types.
+
+    That is so for a type that is imported under ``if TYPE_CHECKING``.
+    """
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
+
+
 def _require_callable(name: str, function: Callable[..., Any], job: dict[str, Any]) -> None:
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError(f"{name} is a generator, which does nothing when it is called")
     given = {"call", *(job.get("params") or ()), *(job["target"].get("arguments") or ())}
     # `run_later` supplies the arguments of a function that has no schedule.
     is_scheduled = not job.get("schedule", {}).get("on_demand") or job.get("after")
-    for parameter in inspect.signature(function).parameters.values():
+    for parameter in read_signature(function).parameters.values():
         is_of_route = (
             isinstance(parameter.default, params.Depends | FieldInfo)
             or parameter.annotation is Request

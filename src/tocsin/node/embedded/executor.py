@@ -2,7 +2,6 @@
 
 import asyncio
 import dataclasses
-import inspect
 import json
 import traceback
 from collections.abc import Awaitable, Callable, Mapping
@@ -30,7 +29,7 @@ from tocsin.domain.jobs.parameters import resolve_values
 from tocsin.domain.numbers.runs import judge_success
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.function import FunctionTarget
-from tocsin.node.embedded.declared import Program
+from tocsin.node.embedded.declared import Program, read_signature
 from tocsin.node.embedded.invoke import FunctionError, FunctionInvoker
 from tocsin.node.embedded.runs import FunctionRuns
 from tocsin.services.secrets.cache import Vault
@@ -170,7 +169,7 @@ def _bind_call_argument(
     function: Callable[..., Any], claim: Claim, body: bytes, given: Mapping[str, Json]
 ) -> Callable[[], Any]:
     """Pass a function the given arguments, and those of `call` and the parameters that it takes."""
-    execution, accepted = claim.execution, inspect.signature(function).parameters
+    execution, accepted = claim.execution, read_signature(function).parameters
     context = execution.context or NO_CONTEXT
     params = resolve_values(claim.job.spec.params, context.params, context.inherited)
     arguments: dict[str, object] = {name: params[name] for name in params if name in accepted}

@@ -12,7 +12,7 @@ import orjson
 from tocsin.client import Client, Job
 from tocsin.client.definitions import plain
 from tocsin.client.reporting import embedded_clients
-from tocsin.node.embedded.declared import declared
+from tocsin.node.embedded.declared import declared, read_signature
 
 _INHERITED = (
     *("retry", "delivery", "pool", "tags", "description", "owner", "links", "notify_output"),
@@ -75,7 +75,7 @@ def _bind_arguments(
     function: Callable[..., Any], args: Sequence[Any], kwargs: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Return the arguments by name, so that they still fit after the function has gained others."""
-    signature = inspect.signature(function)
+    signature = read_signature(function)
     given = [parameter for parameter in signature.parameters.values() if parameter.name != "call"]
     arguments: dict[str, Any] = {}
     for name, value in signature.replace(parameters=given).bind(*args, **kwargs).arguments.items():
