@@ -17,6 +17,9 @@ from tocsin.services.alerts.channel_secrets import fill_secrets
 MAX_VALUE_BYTES: Final = 1_000
 """The size of a value in a URL or header. Escaping may triple it; servers allow 8 kB a line."""
 
+MAX_BODY_VALUE_BYTES: Final = 4_000
+"""The size of a value in a body. ntfy takes a body above 4 KiB for a file, and may refuse it."""
+
 _DOT_SEGMENT = re.compile(r"(?<![^/\\])\.\.?(?![^/\\])")
 _PLACEHOLDER = re.compile(r"\{\{([^{}]{0,200})\}\}")
 _TEMPLATE_NAME = re.compile(r"[.$]?[A-Za-z_][A-Za-z_.]*\s*(\|.*)?")
@@ -156,7 +159,7 @@ def render_template(
     def value_of(name: str) -> str:
         if name.startswith(SECRET):
             return escape(secrets[name.removeprefix(SECRET)])
-        return escape(_value(name, notice))
+        return escape(texts.truncate_bytes(_value(name, notice), MAX_BODY_VALUE_BYTES))
 
     return _fill(template, value_of).encode("utf-8", "replace")
 

@@ -98,14 +98,19 @@ async def test_a_value_cannot_add_a_header(send, set_text, end):
 
 
 @pytest.mark.parametrize(
-    ("text", "sent"),
-    [("a" * 1_000, "a" * 1_000), ("a" * 1_001, "a" * 997 + "…"), ("🔥" * 5_000, "🔥" * 249 + "…")],
-    ids=["fits", "one more", "emoji"],
+    ("text", "sent", "body"),
+    [
+        ("a" * 1_000, "a" * 1_000, "a" * 1_000),
+        ("a" * 1_001, "a" * 997 + "…", "a" * 1_001),
+        ("a" * 4_000, "a" * 997 + "…", "a" * 4_000),
+        ("🔥" * 5_000, "🔥" * 249 + "…", "🔥" * 999 + "…"),
+    ],
+    ids=["fits", "one more", "fits a body", "emoji"],
 )
-async def test_a_long_value_is_cut_except_in_the_body(send, set_text, text, sent):
+async def test_a_long_value_is_cut_and_a_body_has_more_room(send, set_text, text, sent, body):
     set_text(text)
     asked = await send("/?q={{ text }}", headers={"Title": "{{ text }}"}, body='"{{ text }}"')
-    assert (asked.query["q"], decoded(asked.headers["title"]), asked.body) == (sent, sent, text)
+    assert (asked.query["q"], decoded(asked.headers["title"]), asked.body) == (sent, sent, body)
 
 
 async def test_a_secret_is_inserted_as_it_is_and_not_searched_for_placeholders(send):

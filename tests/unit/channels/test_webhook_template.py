@@ -8,6 +8,7 @@ import pytest
 
 from tests.support.alerts.alerts import notice, subject
 from tests.support.channels.service import Answer, answering
+from tocsin.channels.alert_body import body_text
 from tocsin.channels.webhook import Webhook
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
@@ -75,3 +76,13 @@ async def test_a_get_has_no_body_and_a_template_skips_minor_updates(transport):
 def test_a_body_that_could_not_be_sent_is_refused(settings, error):
     [problem] = Webhook().validate({"url": "https://example.com", **settings})
     assert (problem.field, error in problem.message) == ("body", True)
+
+
+@pytest.mark.parametrize(("count", "is_cut"), [(2, False), (10, True)])
+async def test_the_text_fits_into_a_message_of_ntfy(transport, count, is_cut):
+    failing = [subject(f"{'ledger-' * 5}{number}", error="ü" * 300) for number in range(count)]
+    alert = notice(NotificationType.OPENED, *failing)
+    [asked] = await send(transport, {"content_type": "text/plain", "body": "{{ text }}"}, alert)
+    assert len(asked.raw) <= 4_000
+    assert (asked.raw.decode() != body_text(alert)) == is_cut
+    assert body_text(alert).startswith(asked.raw.decode().removesuffix("…"))
