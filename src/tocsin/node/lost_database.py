@@ -6,13 +6,16 @@ file. What an earlier installation has left behind shows that there was one.
 
 import glob
 import shlex
+from datetime import datetime
 from pathlib import Path
 
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.node import databases
 from tocsin.node.settings import Settings
 from tocsin.store import sqlite
 from tocsin.store.sqlite.automatic_backups import BackupFolder, BackupsBeside
+from tocsin.store.sqlite.restoring import read_backup_time
 
 
 def require_database_in_place(settings: Settings) -> None:
@@ -50,8 +53,17 @@ def _list_backups(file: Path, folder: str | None) -> list[Path]:
     folders = [BackupsBeside(str(file)), BackupFolder(str(file), file.parent)]
     if folder not in {None, "off"}:
         folders.append(BackupFolder(str(file), Path(str(folder))))
-    found = {backup for backups in folders for backup in backups.list_backups()}
+    made = {backup: at for backups in folders for backup, at in backups.list_backups().items()}
     for kind in ("before", "saved"):
         named = file.parent.glob(f"{glob.escape(file.name)}.{kind}-*[0-9Z]")
-        found.update(filter(Path.is_file, named))
-    return sorted(found, key=lambda backup: backup.stat().st_mtime)
+        made |= {backup: _find_time(backup) for backup in named if backup.is_file()}
+    return sorted(made, key=lambda backup: (made[backup], backup))
+
+
+def _find_time(backup: Path) -> Millis:
+    """Return when a copy was made, or 0. The file's own time is lost when the folder is copied."""
+    try:
+        made = datetime.strptime(backup.name.rpartition("-")[2], "%Y%m%dT%H%M%S%z")
+    except ValueError:  # The backup before an upgrade has the version in its name.
+        return read_backup_time(backup) or 0
+    return int(made.timestamp()) * SECOND

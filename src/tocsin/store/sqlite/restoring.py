@@ -7,12 +7,16 @@ import shlex
 import sqlite3
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
+import msgspec
+
 from tocsin.domain.errors import Conflict, NotFound, SchemaMismatch, StoreCorrupt, StoreError
+from tocsin.domain.instant import Millis
 from tocsin.store import migrations
 from tocsin.store.sql.common.errors import translated_errors
+from tocsin.store.sql.restores.record import BACKUP_MARK, BackupMark
 from tocsin.store.sqlite import idle_file
 from tocsin.store.sqlite.backup_and_compaction import Progress, copy_verified
 from tocsin.store.sqlite.drafts import publish
@@ -69,6 +73,18 @@ def copy_backup(backup: Path, draft: Path, progress: Progress) -> None:
     with translated_errors(translate_error, str(draft)), connect(str(draft), "rw") as conn:
         if migrations.current_revision(conn) is None:
             raise SchemaMismatch(f"{backup} has no tables of Tocsin; name a backup of its database")
+
+
+def read_backup_time(backup: Path) -> Millis | None:
+    """Return the time that a backup has recorded for itself; ``None`` if that cannot be read."""
+    uri = f"{backup.absolute().as_uri()}?immutable=1"
+    with (
+        suppress(sqlite3.Error, msgspec.DecodeError),
+        closing(sqlite3.connect(uri, uri=True)) as source,
+    ):
+        for (mark,) in source.execute("SELECT value FROM facts WHERE name = ?", [BACKUP_MARK]):
+            return msgspec.json.decode(mark, type=BackupMark).made_at
+    return None
 
 
 def put_in_place(draft: Path, database: Path) -> Path | None:
