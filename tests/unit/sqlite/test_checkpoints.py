@@ -88,3 +88,11 @@ def test_sqlite_versions_with_the_checkpoint_bug_are_recognized(
     version: tuple[int, ...], mended: bool
 ) -> None:
     assert checkpoints.has_wal_reset_fix(version) is mended
+
+
+def test_commits_and_checkpoints_flush_the_drives_cache_on_macos(two) -> None:
+    def read(conn: Connection) -> list[int]:
+        names = ("fullfsync", "checkpoint_fullfsync", "synchronous")
+        return [conn.exec_driver_sql(f"PRAGMA {name}").scalar_one() for name in names]
+
+    assert two[0].write(read) == [1, 1, 2]

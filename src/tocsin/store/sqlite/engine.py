@@ -107,6 +107,9 @@ def _configure_connection(driver: sqlite3.Connection, path: str, *, reader: bool
         )
     # A commit is on the disk when it returns.
     driver.execute("PRAGMA synchronous = FULL")
+    # On macOS, a plain fsync leaves the data in the drive's cache. Other systems ignore these.
+    driver.execute("PRAGMA fullfsync = ON")
+    driver.execute("PRAGMA checkpoint_fullfsync = ON")
     driver.execute(f"PRAGMA cache_size = -{READER_CACHE_KIB if reader else WRITER_CACHE_KIB}")
     driver.execute("PRAGMA temp_store = MEMORY")
     if reader:
