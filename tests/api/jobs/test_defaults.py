@@ -1,7 +1,7 @@
 """Defaults are the same on every interface, follow each save, and change no stored job unasked."""
 
 import itertools
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 
 import pytest
@@ -247,6 +247,23 @@ async def test_a_stored_child_follows_its_parents_host_once_it_is_put_again(api,
     else:
         await patch(api, **({"tags": ["a"]} if way == "patch" else {"use_defaults": True}))
     assert (await api.get(f"{JOBS}/work"))["target"].get("same_runner", False) is is_bound
+
+
+@pytest.mark.parametrize(
+    ("storing", "stated"),
+    [
+        pytest.param(like_0_9_0, False, id="a stored child stays on any host"),
+        pytest.param(nullcontext, None, id="a new child keeps the default"),
+    ],
+)
+async def test_an_export_describes_a_child_as_it_is_stored(api, storing, stated):
+    with storing():
+        await put(api, "dump", target={"command": "dump", "runner": ["db"]})
+        await put(api, schedule=None, after=["dump"], target={"command": "up", "runner": ["db"]})
+    jobs = (await api.get(f"{API}/export"))["resources"]["jobs"]
+    assert [job["target"].get("same_runner") for job in jobs] == [None, stated]
+    plan = await send_files(api.client, "plan", jobs=jobs)
+    assert [step["action"] for step in plan["steps"]] == ["keep", "keep"]
 
 
 @pytest.mark.parametrize(

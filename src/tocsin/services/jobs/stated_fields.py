@@ -13,8 +13,8 @@ from tocsin.domain.jobs.defaults import (
     START_TIMEOUT,
     TIMEOUT,
     get_field,
-    is_following_command,
     omit_fields,
+    state_same_runner,
 )
 from tocsin.domain.jobs.model import JobSpec, Overlap, same_json
 from tocsin.domain.targets import command
@@ -27,7 +27,7 @@ _TIMEOUTS: Final = frozenset({"timeout", *map(str, PROXY_TIMEOUTS)})
 
 def stated_json(spec: JobSpec) -> dict[str, Any]:
     """Encode a definition without the values that are defaults."""
-    return omit_fields(spec_to_json(spec), (*spec.defaults, "defaults"))
+    return omit_fields(spec_to_json(state_same_runner(spec)), (*spec.defaults, "defaults"))
 
 
 def omit_unstated(data: object, stored: JobSpec, server: JobDefaults) -> object:
@@ -49,10 +49,8 @@ def omit_unstated(data: object, stored: JobSpec, server: JobDefaults) -> object:
 def find_patch_base(spec: JobSpec, patch: Mapping[str, Any], server: JobDefaults) -> dict[str, Any]:
     """Return the fields that a patch keeps, unless it sets them."""
     fields = stated_json(spec)
-    if is_following_command(spec) and not (
-        spec.leaves_open(SAME_RUNNER) or patch.get("use_defaults")
-    ):
-        fields["target"].setdefault("same_runner", False)  # As it was stored, on any of its hosts.
+    if patch.get("use_defaults") and get_field(spec_to_json(spec), SAME_RUNNER) is None:
+        fields = omit_fields(fields, [SAME_RUNNER])  # Nobody has stated it.
     if not patch.get("preset"):
         return fields
     # The preset's own fields win, and the job retries as a new one with this preset would.

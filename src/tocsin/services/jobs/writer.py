@@ -15,7 +15,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis, format_optional
 from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
-from tocsin.domain.jobs.defaults import omit_fields
+from tocsin.domain.jobs.defaults import omit_fields, state_same_runner
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.effects import (
@@ -274,7 +274,7 @@ class JobWriter(AuditedService[WriterStore]):
 
 def job_fields(job: Job) -> dict[str, Any]:
     """Return a job's name, status and definition as JSON, for comparing versions of the job."""
-    fields = omit_fields(spec_to_json(job.spec), ["defaults"])
+    fields = omit_fields(spec_to_json(state_same_runner(job.spec)), ["defaults"])
     return {"name": job.name, "status": job.status.value, **fields}
 
 
