@@ -3,7 +3,8 @@
 import re
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -16,6 +17,7 @@ from tocsin.cli.display.terminal import discard_output, sanitize
 from tocsin.cli.jobs.parameters import complete_job_names
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.waiting import outlast_outage
 from tocsin.domain.executions.terminal_output import plain_text
 
 if TYPE_CHECKING:
@@ -61,7 +63,9 @@ def logs(
             except BrokenPipeError:
                 discard_output(sys.stdout)
                 return
-        has_output = page["next_offset"] or (not as_json and _print_response(client, path))
+        has_output = page["next_offset"] or (
+            not as_json and _read(partial(_print_response, client, path), path, follow=follow)
+        )
     printer.end_line()
     if not has_output:
         print_note("there is no output yet" if page["state"] in _LIVE else "there is no output")
@@ -108,26 +112,21 @@ def _read_output_pages(
 ) -> Iterator[dict[str, Any]]:
     """Yield pages of a run's output, beginning with ``page``.
 
-    With ``follow``, poll until the run ends, retrying if the server becomes unreachable
-    after the first page.
+    With ``follow``, poll until the run ends.
     """
-    interrupted = False
     yield page
     while page["more"] or (follow and page["state"] in _LIVE):
-        if interrupted or not page["more"]:
+        if not page["more"]:
             time.sleep(POLL_SECONDS)
-        try:
-            page = client.get(path, offset=page["next_offset"])
-        except CommandFailed as error:
-            busy = getattr(error, "status", None) in {429, 503}
-            if not (follow and (busy or error.exit_code is ExitCode.UNREACHABLE)):
-                raise
-            if not interrupted:
-                print_note(f"{error.message}; retrying")
-            interrupted = True
-        else:
-            interrupted = False
-            yield page
+        page = _read(partial(client.get, path, offset=page["next_offset"]), path, follow=follow)
+        yield page
+
+
+def _read[T](request: Callable[[], T], output_path: str, *, follow: bool) -> T:
+    """Send a request about a run. Only a command that follows the run outlasts an outage."""
+    if not follow:
+        return request()
+    return outlast_outage(request, shown_by=f"tocsin runs show {output_path.split('/')[-2]}")
 
 
 class _OutputPrinter:

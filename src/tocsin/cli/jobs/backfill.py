@@ -1,6 +1,7 @@
 """The command ``tocsin jobs backfill``."""
 
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -40,6 +41,7 @@ from tocsin.cli.jobs.periods import (
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.repeats import send_after_asking
+from tocsin.cli.remote.waiting import outlast_outage
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -124,9 +126,11 @@ def backfill(
         if as_json:
             print_json(found)
         else:
-            _print_backfill(job, found, children, _list_periods(client, found))
+            read = partial(_list_periods, client, found)
+            periods = outlast_outage(read, shown_by=_progress_command(job)) if wait else read()
+            _print_backfill(job, found, children, periods)
             if start is not None and _combine_states(found, children) == "running":
-                print_note(f"'tocsin jobs backfill {job}' shows the progress")
+                print_note(f"'{_progress_command(job)}' shows the progress")
     if wait and _combine_states(found, children) != "succeeded":
         raise typer.Exit(int(ExitCode.FAILED))
 
@@ -138,7 +142,8 @@ def wait_for_backfill(
     path, pause_s = resource_path("jobs", job, "backfills"), 0.05
     with error_console().status(name) as status:
         while True:
-            found: Item = {item["id"]: item for item in client.get(path)["items"]}[backfill_id]
+            page = outlast_outage(partial(client.get, path), shown_by=_progress_command(name))
+            found: Item = {item["id"]: item for item in page["items"]}[backfill_id]
             children = found["children"] if with_children else []
             parts = ({**found, "job_name": name}, *children)
             active = next((part for part in parts if part["state"] == "running"), None)
@@ -148,6 +153,10 @@ def wait_for_backfill(
             status.update(Text(f"{active['job_name']}: {_describe_progress(active)}{waiting}"))
             time.sleep(pause_s)
             pause_s = min(pause_s * 1.5, 1.0)
+
+
+def _progress_command(job: str) -> str:
+    return f"tocsin jobs backfill {job}"
 
 
 def _list_periods(client: Client, found: Item) -> Item:

@@ -2,6 +2,7 @@
 
 import math
 import time
+from functools import partial
 from typing import TYPE_CHECKING
 
 import typer
@@ -12,6 +13,7 @@ from tocsin.cli.common.failure import ExitCode
 from tocsin.cli.common.times import format_in_zone, load_zone
 from tocsin.cli.display.output import Item, console, print_json, print_line, print_note, single_line
 from tocsin.cli.remote.api import resource_path
+from tocsin.cli.remote.waiting import outlast_outage
 from tocsin.domain.wording.phrases import list_names
 
 if TYPE_CHECKING:
@@ -64,7 +66,8 @@ def _wait_for_chain(client: Client, progress: Item, *, is_quiet: bool) -> Item:
             return progress
         time.sleep(pause_s)
         pause_s = min(pause_s * 1.5, 1.0)
-        progress = client.get(path, period=progress["period"], backfill=progress["backfill"])
+        read = partial(client.get, path, period=progress["period"], backfill=progress["backfill"])
+        progress = outlast_outage(read, shown_by="tocsin runs list")
 
 
 def _print_step(step: Item) -> None:

@@ -1,6 +1,7 @@
 """The ``tocsin jobs trigger`` command, and the wait for the run that a command has started."""
 
 import time
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
@@ -32,6 +33,7 @@ from tocsin.cli.jobs.parameters import JobRef
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.cli.remote.repeats import send_after_asking
+from tocsin.cli.remote.waiting import outlast_outage
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -123,11 +125,12 @@ def print_new_execution(
 
 def wait_for_execution(client: Client, execution: dict[str, Any]) -> dict[str, Any]:
     """Poll an execution until it ends, and return it. Failed attempts go to standard error."""
+    read = partial(client.get, resource_path("executions", execution["id"]))
     pause_s, printed = 0.05, 0
     while execution.get("finished_at") is None:
         time.sleep(pause_s)
         pause_s = min(pause_s * 1.5, 1.0)
-        execution = client.get(resource_path("executions", execution["id"]))
+        execution = outlast_outage(read, shown_by=f"tocsin runs show {execution['id']}")
         print_failed_attempts(execution, printed)
         printed = len(execution.get("attempts") or ())
     return execution

@@ -1,6 +1,7 @@
 """The ``tocsin runners`` commands, which register and list runners."""
 
 import time
+from functools import partial
 from typing import Annotated, Any, TypeAlias
 
 import typer
@@ -24,6 +25,7 @@ from tocsin.cli.jobs.definition import split_commas
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import name_completer
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.waiting import outlast_outage
 from tocsin.cli.runners import tokens
 
 app = create_command_group("Register and list the runners that execute commands.")
@@ -165,7 +167,8 @@ def drain(
         print_note(f"waiting for {', '.join(run['job_name'] for run in runner['running'])}")
     while wait and runner["running"]:
         time.sleep(1)
-        runner = call_api(server, "GET", resource_path("runners", name))
+        read = partial(call_api, server, "GET", resource_path("runners", name))
+        runner = outlast_outage(read, shown_by=f"tocsin runners show {name}")
     if as_json:
         print_json(runner)
         return
