@@ -52,6 +52,7 @@ def test_only_lines_that_behave_the_same_move_and_the_undo_restores_every_file(h
 
     shown = adopt(host, "", status=1)
     assert "becomes the job db-1.prune" in shown
+    assert "may start up to 5 minutes" in shown
     assert "pass --accept report" in shown
     assert (all_files(host), job_statuses(server)) == (before, {})
 

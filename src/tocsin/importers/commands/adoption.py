@@ -79,7 +79,7 @@ def _choose_grace(script: str, cron: str) -> str:
 
 
 def _imitate_cron(table: CommandTable, cron: str, options: ImportOptions) -> CommandTable:
-    """Give a command cron's session and mail, and no catching up. The host shows what differs."""
+    """Give a command cron's session and mail, and a short grace. The host shows what differs."""
     grace = _choose_grace(table.settings["script"], cron)
     env = table.settings.get("env", {})
     from_pam = {**options.cron_session.environment, "PATH": None} if options.pam else {}

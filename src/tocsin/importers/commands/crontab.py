@@ -97,7 +97,8 @@ def _add_job(line: ScheduledCommand, table: Crontab, collector: ImportCollector)
         comments.append(f"it runs as {user}; pass --user if this is another user's crontab")
     stops_host = STOPS_HOST.search(script)
     comments.append(
-        "it may stop the host, so it never runs late; a run that the stop cuts short is a failure"
+        "it may stop the host, so it does not catch up after an outage; a run that the stop cuts "
+        "short is a failure"
         if stops_host
         else "unlike in cron, the newest run that an outage of Tocsin or this host prevented "
         "starts late; to skip it, set the misfire policy to skip and shorten start_timeout"

@@ -102,7 +102,8 @@ def _adopt(options: argparse.Namespace) -> None:
     _print_plans(plans, moves="becomes the job {}", stays="stays in cron", runner=server.runner)
     lines = [line for plan in plans for line in plan.moving]
     if lines:
-        print("While Tocsin cannot be reached, their runs are left out, and do not start late.")
+        print("While Tocsin cannot be reached, their runs wait, and may start up to 5 minutes")
+        print("late (30 seconds for a frequent line or a reboot). After that they are left out.")
     question = f"Move {_count(lines)} to Tocsin?" if lines else "Remove the paused jobs?"
     if changed := _approve(plans, files, None if options.yes else question):
         starts_at = move_to_runner(changed, files, server)
