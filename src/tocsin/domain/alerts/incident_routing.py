@@ -25,6 +25,8 @@ def select_channels(
         channels and errors.keys() >= set(channels) and (more := policy.fallback_channels(channels))
     ):
         channels += more
+    earlier = set(state.channels) - set(state.held_channels)
+    held = tuple(name for name in channels if name not in earlier) if state.silenced else ()
     if not state.silenced:
         if state.escalate_from is None:
             state = replace(state, escalate_from=now)
@@ -33,6 +35,7 @@ def select_channels(
     return replace(
         state,
         channels=tuple(channels),
+        held_channels=held,
         unreached=tuple((name, errors[name]) for name in channels if name in errors),
         undeliverable=errors.keys() >= set(channels) if channels else not state.muted,
         escalate_at=find_escalation_time(state),

@@ -101,6 +101,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether all of its jobs and monitors are configured to notify nobody."""
     channels: tuple[str, ...] = ()
     """The channels to notify: configured ones, escalation targets and fallbacks."""
+    held_channels: tuple[str, ...] = ()
+    """Those of ``channels`` that were added during the present silence, and wait for its end."""
     unreached: tuple[tuple[str, str], ...] = ()
     """The channels that cannot be notified, each with its error."""
     undeliverable: bool = False

@@ -43,7 +43,8 @@ def explain_alert(
     if not own or any(_has_named(entry, subject) for entry in own):
         return SubjectAlert(AlertStatus.SENT if own else AlertStatus.NONE)
     decided = decide_announcement(subject, facts)
-    is_silenced = state.silenced and not state.was_silenced_with(subject)
+    is_held = all(entry.channel in state.held_channels for entry in own)
+    is_silenced = state.silenced and (is_held or not state.was_silenced_with(subject))
     if subject.set_aside:
         return SubjectAlert(AlertStatus.NONE)
     if people and decided.timing is Timing.FORGIVEN:

@@ -64,6 +64,7 @@ def reconcile_outbox(
         state = replace(
             state,
             channels=opened.channels,
+            held_channels=opened.held_channels,
             unreached=opened.unreached,
             notified_at=opened.notified_at,
             escalate_from=opened.escalate_from,
@@ -206,8 +207,13 @@ def _is_news(state: IncidentState, received: NotifiedState, position: Position) 
 
 
 def _is_owed(state: IncidentState, entry: OutboxEntry, policy: AlertPolicy) -> bool:
-    """Whether a person has silenced or closed the incident with a subject that is not named yet."""
+    """Whether a person has silenced or closed the incident with a subject that is not named yet.
+
+    A silence owes nothing to a channel that the incident did not have when the silence began.
+    """
     if state.newest_owed is None or entry.channel in policy.programs:
+        return False
+    if entry.channel in state.held_channels:
         return False
     return entry.received is None or _is_news(state, entry.received, state.newest_owed)
 
