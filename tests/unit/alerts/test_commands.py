@@ -14,6 +14,7 @@ INCIDENT = {
     "opened_at": "2026-12-18T02:10:00Z",
     "closed_at": None,
     "acknowledged_at": None,
+    "acknowledged_until": None,
     "subject_count": 3,
     "title": "Nightly import and 2 more",
     "subjects": [
@@ -33,6 +34,18 @@ def test_the_incident_list_has_one_line_per_incident(
     assert "Nightly import and 2 more" in line
     assert "disk full" in line
     assert api.asked[-1].query["open"] == ["true"]
+
+
+@pytest.mark.parametrize(
+    ("until", "state"), [("2026-12-19T03:00:00Z", "acknowledged"), (None, "open")]
+)
+def test_the_incident_list_shows_only_an_acknowledgement_that_is_in_force(
+    api: FakeApi, capsys: pytest.CaptureFixture[str], until: str | None, state: str
+) -> None:
+    incident = INCIDENT | {"acknowledged_at": "2026-12-18T03:00:00Z", "acknowledged_until": until}
+    api.on("GET", "/incidents", {"items": [incident], "next_cursor": None})
+    assert api.tocsin("incidents", "list") == 0
+    assert state in capsys.readouterr().out.split()
 
 
 def test_acknowledge_prints_the_acknowledged_incident(

@@ -109,7 +109,7 @@ function IncidentActions({ incident }: { incident: IncidentOut }) {
 export function Acknowledge({ incident, primary }: { incident: IncidentOut; primary: boolean }) {
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
-  if (incident.acknowledged_at) {
+  if (incident.acknowledged_at && incident.acknowledged_until) {
     return (
       <span className="dim">
         Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />

@@ -60,6 +60,7 @@ const incident = (overrides: Partial<IncidentOut>): IncidentOut => ({
   accept_sets: "accept_unproven",
   acknowledged_at: null,
   acknowledged_by: null,
+  acknowledged_until: null,
   channels: [],
   told_at: null,
   undeliverable: false,
@@ -85,9 +86,9 @@ it("shows the server's words for a subject, with times in the reader's zone", ()
 it("sorts severe and unacknowledged incidents first", () => {
   const found = [
     incident({ number: 1, severity: "info" }),
-    incident({ number: 2, acknowledged_at: "2026-12-24T01:00:00Z" }),
+    incident({ number: 2, acknowledged_until: "2026-12-25T01:00:00Z" }),
     incident({ number: 3 }),
-    incident({ number: 4 }),
+    incident({ number: 4, acknowledged_at: "2026-12-20T01:00:00Z" }),
     incident({ number: 5, severity: "warning" }),
   ];
   expect(found.sort(byUrgency).map((incident) => incident.number)).toEqual([4, 3, 2, 5, 1]);

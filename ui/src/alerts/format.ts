@@ -68,7 +68,7 @@ const SEVERITY_RANK: Record<string, number> = { critical: 0, warning: 1, info: 2
 export function byUrgency(a: IncidentOut, b: IncidentOut): number {
   return (
     (SEVERITY_RANK[a.severity] ?? 3) - (SEVERITY_RANK[b.severity] ?? 3) ||
-    Number(a.acknowledged_at !== null) - Number(b.acknowledged_at !== null) ||
+    Number(a.acknowledged_until !== null) - Number(b.acknowledged_until !== null) ||
     b.number - a.number
   );
 }

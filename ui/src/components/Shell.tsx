@@ -336,7 +336,7 @@ function useFaviconStatus(): void {
     refetchIntervalInBackground: true,
     retry: false,
   });
-  const bad = isError || data?.items.some((incident) => incident.acknowledged_at === null);
+  const bad = isError || data?.items.some((incident) => incident.acknowledged_until === null);
   useEffect(() => {
     const link = document.querySelector<HTMLLinkElement>('link[rel="icon"]');
     if (link) link.href = `${BASE}/${bad ? "favicon-bad" : "favicon"}.svg`;

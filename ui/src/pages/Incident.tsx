@@ -22,7 +22,6 @@ import { SubjectRow } from "../incident/SubjectRow";
 import { TimelinePanel } from "../incident/TimelinePanel";
 import { serverTime } from "../lib/clock";
 import { count, describeSelection } from "../lib/text";
-import { DAY } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
 import { AcceptUnproven } from "../monitors/AcceptUnproven";
 import { UndoneWork } from "../work/UndoneWork";
@@ -103,15 +102,15 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           <Guarded reason={reason}>
             {(disabled) => (
               <Button
-                variant={incident.acknowledged_at || jobs.length > 0 ? "default" : "filled"}
+                variant={incident.acknowledged_until || jobs.length > 0 ? "default" : "filled"}
                 leftSection={
-                  !incident.acknowledged_at && <IconChecks size={15} aria-hidden="true" />
+                  !incident.acknowledged_until && <IconChecks size={15} aria-hidden="true" />
                 }
                 disabled={disabled}
                 loading={acknowledge.isPending}
                 onClick={() => acknowledge.mutate()}
               >
-                {incident.acknowledged_at ? "Acknowledge again" : "Acknowledge"}
+                {incident.acknowledged_until ? "Acknowledge again" : "Acknowledge"}
               </Button>
             )}
           </Guarded>
@@ -150,16 +149,28 @@ function RemainingWork({ incident: { subjects, closed_at } }: { incident: Incide
 }
 
 function Acknowledged({ incident }: { incident: IncidentOut }) {
-  const { acknowledged_at: at, acknowledged_by: by } = incident;
+  const { acknowledged_at: at, acknowledged_by: by, acknowledged_until: until } = incident;
   if (incident.closed_at || !at) return null;
+  if (!until) {
+    return (
+      <div className="note warn">
+        <div className="wrap">
+          <strong>The acknowledgement has expired.</strong>{" "}
+          <span className="dim">
+            {by ?? "Somebody"} gave it <RelTime at={at} />. It no longer suspends reminders and
+            escalations.
+          </span>
+        </div>
+      </div>
+    );
+  }
   return (
     <div className="note">
       <IconChecks size={17} className="tone-good" aria-hidden="true" />
       <div className="wrap">
         <strong>Acknowledged{by && ` by ${by}`}</strong> <RelTime at={at} />.{" "}
         <span className="dim">
-          Reminders and escalations are suspended until{" "}
-          <ClockTime at={new Date(Date.parse(at) + DAY).toISOString()} />.
+          Reminders and escalations are suspended until <ClockTime at={until} />.
         </span>
       </div>
     </div>

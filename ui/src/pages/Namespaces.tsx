@@ -113,7 +113,7 @@ function Summary({ summary }: { summary: NamespaceSummaryOut }) {
                 </a>{" "}
                 <SilenceMark silence={incident.silences[0]} />
                 <Cause subject={incident.subjects[0]} />
-                {incident.acknowledged_at && (
+                {incident.acknowledged_until && (
                   <div className="dim wrap">Acknowledged by {incident.acknowledged_by}</div>
                 )}
               </div>

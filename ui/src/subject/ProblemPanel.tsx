@@ -65,7 +65,7 @@ export function ProblemPanel(props: Props) {
         <div className="problem-actions">
           {remedy}
           {otherActions}
-          {incident && !incident.acknowledged_at && (
+          {incident && !incident.acknowledged_until && (
             <Acknowledge incident={incident} primary={!remedy} />
           )}
         </div>
@@ -131,7 +131,7 @@ function Notified({ incident, entry }: { incident: IncidentOut; entry?: Entry })
           Not delivered to {failed.map(({ channel }) => channel).join(", ")}
         </span>
       )}
-      {incident.acknowledged_at && (
+      {incident.acknowledged_at && incident.acknowledged_until && (
         <span className="dim">
           Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />
         </span>

@@ -102,7 +102,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             "failing_channels": len(alerting.failing_channels),
             "open_incidents": await incidents.count_open() if newest else 0,
             "undeliverable_incidents": len(alerting.undeliverable),
-            "incidents": [incident_json(view, silences[view.state.id]) for view in newest],
+            "incidents": [
+                incident_json(view, silences[view.state.id], context.now()) for view in newest
+            ],
         }
 
     @app.get(

@@ -78,7 +78,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         active = await silences(request).list_for_incidents([incident])
         histories = await scoped(request).subject_histories(incident)
         alerts = await scoped(request).explain_alerts(incident)
-        rendered = incident_json(incident, active[incident.state.id], histories, alerts)
+        now = context.now()
+        rendered = incident_json(incident, active[incident.state.id], now, histories, alerts)
         rendered["unfinished_retries"] = await scoped(request).count_unfinished_retries(incident)
         return await concealed_response(context, request, rendered)
 
@@ -113,7 +114,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )
         page, last = found.items, found.next_id
         active = await silences(request).list_for_incidents(page)
-        items = (incident_json(view, active[view.state.id]) for view in page)
+        items = (incident_json(view, active[view.state.id], context.now()) for view in page)
         return await concealed_response(
             context, request, items_json(items, id_cursor(last, "incidents"))
         )

@@ -13,6 +13,7 @@ from tocsin.domain.alerts.incident import (
     awaited_json,
     measure_downtime,
 )
+from tocsin.domain.alerts.incident_review import find_acknowledgement_end
 from tocsin.domain.alerts.policy.codec import silence_definition, silence_from_json
 from tocsin.domain.components.problem import format_title
 from tocsin.domain.components.tracking import OpenProblem
@@ -40,6 +41,7 @@ from tocsin.store.port.documents import Document
 def incident_json(
     view: IncidentView,
     silences: Sequence[ActiveSilence],
+    now: Millis,
     histories: Mapping[str, SubjectHistory] | None = None,
     alerts: Mapping[str, SubjectAlert] | None = None,
 ) -> dict[str, Any]:
@@ -58,6 +60,7 @@ def incident_json(
         "downtime_ms": _downtime(view),
         "acknowledged_at": format_optional(state.acknowledged_at),
         "acknowledged_by": state.acknowledged_by,
+        "acknowledged_until": format_optional(find_acknowledgement_end(state, now)),
         "channels": list(state.channels),
         "undeliverable": state.undeliverable,
         "muted": state.muted,

@@ -126,6 +126,10 @@ class IncidentOut(TypedDict):
     ]
     acknowledged_at: Instant | None
     acknowledged_by: str | None
+    acknowledged_until: Annotated[
+        Instant | None,
+        Field(description="When the acknowledgement expires; null if none is in force."),
+    ]
     channels: Annotated[list[str], Field(description="Channels that are notified.")]
     undeliverable: Annotated[
         bool, Field(description="Whether it is open and has no working channel.")

@@ -47,7 +47,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         numbers = [item.incident for item in items if item.incident is not None]
         views = await services.incidents.with_scope(scope).find_all(numbers)
         silences = await services.active_silences.with_scope(scope).list_for_incidents(views)
-        return {view.state.number: incident_json(view, silences[view.state.id]) for view in views}
+        return {
+            view.state.number: incident_json(view, silences[view.state.id], context.now())
+            for view in views
+        }
 
     @app.get(
         "/api/v1/attention",

@@ -35,9 +35,9 @@ def print_incident(incident: Item) -> None:
     elif not closing and incident["channels"] and incident["told_at"] is None:
         table.add("", "suppressed by a silence")
     if at := incident["acknowledged_at"]:
-        table.add(
-            "Acknowledged", f"by {incident['acknowledged_by']}, {format_relative_time(at, now)}"
-        )
+        text = f"by {incident['acknowledged_by']}, {format_relative_time(at, now)}"
+        has_expired = not (closing or incident.get("acknowledged_until"))
+        table.add("Acknowledged", f"{text} (expired)" if has_expired else text)
     if retries := incident.get("unfinished_retries"):
         table.add("Retries", Text(f"{retries:,} waiting or running", style="yellow"))
     for silence in incident.get("silences", ()):

@@ -83,7 +83,7 @@ def list_incidents(
             "closed"
             if incident["closed_at"]
             else "acknowledged"
-            if incident["acknowledged_at"]
+            if incident.get("acknowledged_until")
             else "open",
             single_line(reason),
         )

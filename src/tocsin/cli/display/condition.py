@@ -90,6 +90,6 @@ def _describe_notified(incident: Item, now: Millis) -> Text:
         parts.append("nobody: it is silenced" if incident["suppressed"] else unsent)
     parts += [f"{channel} could not be reached" for channel in sorted(failed)]
     text = f"{', '.join(parts)} (incident {incident['number']})"
-    if incident["acknowledged_at"]:
+    if incident.get("acknowledged_until"):
         text += f"; acknowledged by {incident['acknowledged_by']}"
     return Text(single_line(text), style="" if reached else "yellow")

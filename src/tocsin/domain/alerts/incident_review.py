@@ -107,6 +107,14 @@ def find_escalation_time(state: IncidentState) -> Millis | None:
     return _postpone_if_acknowledged(state, start + delay)
 
 
+def find_acknowledgement_end(state: IncidentState, now: Millis) -> Millis | None:
+    """Return when an open incident's acknowledgement expires; ``None`` if none is in force."""
+    if not state.open or state.acknowledged_at is None:
+        return None
+    end = state.acknowledged_at + ACKNOWLEDGED_FOR
+    return end if now < end else None
+
+
 def _postpone_if_acknowledged(state: IncidentState, time: Millis) -> Millis:
     acknowledged = state.acknowledged_at
     return time if acknowledged is None else max(time, acknowledged + ACKNOWLEDGED_FOR)

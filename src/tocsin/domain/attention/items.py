@@ -14,7 +14,7 @@ from tocsin.domain.alerts.incident import (
     Subject,
     SubjectKind,
 )
-from tocsin.domain.alerts.incident_review import ACKNOWLEDGED_FOR
+from tocsin.domain.alerts.incident_review import find_acknowledgement_end
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.incident_title import (
     MAX_NAMES,
@@ -186,14 +186,13 @@ def sort_by_urgency(items: Iterable[AttentionItem]) -> list[AttentionItem]:
 
 def incident_item(state: IncidentState, covers: Iterable[str], now: Millis) -> AttentionItem:
     """Build the item of an open incident, with only the ids of its subjects."""
-    acknowledged_at = state.acknowledged_at
     return AttentionItem(
         kind=AttentionKind.INCIDENT,
         id=state.id,
         severity=state.severity,
         since=state.opened_at,
         incident=state.number,
-        acknowledged=acknowledged_at is not None and now - acknowledged_at < ACKNOWLEDGED_FOR,
+        acknowledged=find_acknowledgement_end(state, now) is not None,
         silenced_until=state.silenced_until,
         is_excused=state.hides_lost_calls,
         muted=state.muted,
