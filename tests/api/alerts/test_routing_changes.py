@@ -134,3 +134,61 @@ async def test_every_way_to_save_a_rule_that_hides_another_warns(api):
     assert (await api.get(f"{API}/rules/pay"))["error"] is None
     plan = await api.ask("POST", f"{API}/plan", json={"resources": {"rules": [{"name": "all"}]}})
     assert "the rule pay never applies" in str(plan.json()["warnings"])
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "part"),
+    [
+        pytest.param({"kinds": ["monitor"]}, {"tags": ["pay"]}, "monitors", id="a kind"),
+        pytest.param(
+            {"tags": ["pay"]}, {"tags": ["db", "pay"]}, "anything with the tag pay", id="a tag"
+        ),
+        pytest.param(
+            {"kinds": ["job"], "names": ["db-*"]},
+            {"names": ["web", "db-1"]},
+            "jobs named db-1",
+            id="a name of one kind",
+        ),
+        pytest.param({"tags": ["pay"]}, {"kinds": ["job"]}, None, id="the usual order"),
+        pytest.param({"kinds": ["job"]}, {}, None, id="a rule for the rest"),
+        pytest.param({"tags": ["pay"]}, {"tags": ["db"]}, None, id="another tag"),
+        pytest.param({"kinds": ["job"]}, {"kinds": ["monitor"], "tags": ["a"]}, None, id="no job"),
+        pytest.param({}, {"tags": ["pay"]}, None, id="the error says that all is hidden"),
+    ],
+)
+async def test_a_rule_says_which_part_an_earlier_one_hides(api, first, second, part):
+    await add_rule(api, "first", when=first)
+    saved = await add_rule(api, "second", when=second, position=1)
+    note = f"does not apply to {part}, which the earlier rule 'first' matches"
+    listed = [rule["notes"] for rule in (await api.get(f"{API}/rules"))["items"]]
+    assert listed == [[], [f"it {note}"] if part else []]
+    assert (note in saved.headers.get("tocsin-warning", "")) == bool(part)
+
+
+@pytest.mark.parametrize(
+    ("named", "disabled", "notifies", "note"),
+    [
+        pytest.param(["db"], [], ["db"], None, id="an enabled channel"),
+        pytest.param([], ["db"], [], None, id="nobody on purpose"),
+        pytest.param(["db"], ["db"], ["ops"], "its alerts go to ops", id="the fallback"),
+        pytest.param(["db", "ops"], ["db"], ["ops"], "its alerts go to ops", id="the other one"),
+        pytest.param(["db"], ["db", "ops"], [], "its alerts go to nobody", id="no channel is left"),
+    ],
+)
+async def test_a_rule_says_where_its_alerts_go(api, named, disabled, notifies, note):
+    await add_rule(api, "db", channels=named)
+    for name in disabled:
+        await api.ask("PUT", f"{API}/channels/{name}", json=HOOK | {"enabled": False})
+    rule = await api.get(f"{API}/rules/db")
+    notes = [f"{note}, because db is disabled"] if note else []
+    assert (rule["notifies"], rule["notes"]) == (notifies, notes)
+    refusal = await api.ask("PUT", f"{API}/rules/db", status=422, json={"notifies": notifies})
+    assert "is read-only" in refusal.json()["detail"]
+
+
+async def test_a_rule_says_where_it_escalates_without_its_channel(api):
+    await add_rule(api, "db", escalate={"after": "1h", "channels": ["db"]})
+    await api.ask("DELETE", f"{API}/channels/db?force=true", status=204)
+    rule = await api.get(f"{API}/rules/db")
+    assert rule["escalates_to"] == ["ops"]
+    assert rule["notes"] == ["it escalates to ops, because db is deleted"]

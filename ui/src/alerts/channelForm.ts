@@ -164,7 +164,7 @@ export function channelResource(kind: ChannelKindOut): Resource<ChannelForm, Cha
     }),
     secrets: secrets.map((setting) => `settings.${setting.name}`),
     deletion:
-      "Its history is deleted too. Alerts with no other channel will not be delivered. This cannot be undone.",
+      "Its history is deleted too. Alerts with no other channel will go to the default channels, or else to the first enabled channel. If no channel is left, nobody is notified. This cannot be undone.",
     findUsers,
   };
 }

@@ -107,6 +107,7 @@ export const RULE: Resource<RuleForm, RuleOut> = {
   noun: "rule",
   path: "/rules",
   queryKey: "rules",
+  readOnly: ["notifies", "escalates_to", "notes"],
   toForm: ruleFormOf,
   toBody: ruleFrom,
   deletion: "The rules below it will apply instead. This cannot be undone.",
@@ -199,13 +200,30 @@ export function positionsAfterMove(
     .filter(({ rule, position }) => rule.position !== position);
 }
 
-export function matchesEverything({ kinds, names, tags }: ScopeOut): boolean {
-  return !kinds.length && !tags.length && (!names.length || names.includes("*"));
+/** 2 if a rule names tags or names, 1 if it names only kinds, and 0 if it matches everything. */
+function specificity({ kinds, names, tags }: ScopeOut): number {
+  if (tags.length || (names.length && !names.includes("*"))) return 2;
+  return kinds.length ? 1 : 0;
 }
 
-/** Returns the rules that a new one must precede: the first for everything, and those after it. */
-export function rulesFromCatchAll(rules: readonly RuleOut[]): RuleOut[] {
+/** Returns the rules that a new one must precede: the first more general one, and those after it. */
+export function rulesAfterNew(rules: readonly RuleOut[], when: ScopeOut): RuleOut[] {
   const order = sortByPosition(rules);
-  const index = order.findIndex((rule) => rule.enabled && matchesEverything(rule.when));
+  const index = order.findIndex(
+    (rule) => rule.enabled && specificity(rule.when) < specificity(when),
+  );
   return index < 0 ? [] : order.slice(index);
+}
+
+/** Replaces the channels that a form shares with the stored rule by those that really get alerts. */
+export function asRouted(form: RuleForm, stored: RuleOut | undefined): RuleForm {
+  if (!stored) return form;
+  const { channels, escalate_to } = ruleFormOf(stored);
+  return {
+    ...form,
+    channels:
+      form.channels.join() === channels.join() && channels.length ? stored.notifies : form.channels,
+    escalate_to:
+      form.escalate_to.join() === escalate_to.join() ? stored.escalates_to : form.escalate_to,
+  };
 }

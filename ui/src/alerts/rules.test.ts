@@ -1,11 +1,13 @@
 import { expect, it } from "vitest";
 import type { RuleOut } from "../api/schema";
 import {
+  asRouted,
   describeRule,
   NEW_RULE,
   positionsAfterMove,
   ruleFormOf,
   ruleFrom,
+  rulesAfterNew,
   sortByPosition,
 } from "./ruleForm";
 import { abbreviateList, describeScope, MATCH_ALL, scopeTitle } from "./scope";
@@ -14,6 +16,9 @@ const rule = (name: string, overrides: Partial<RuleOut> = {}): RuleOut => ({
   name,
   enabled: true,
   error: null,
+  notifies: [],
+  escalates_to: [],
+  notes: [],
   version: 1,
   created_at: "2026-12-24T00:00:00Z",
   updated_at: "2026-12-24T00:00:00Z",
@@ -61,7 +66,16 @@ it("round-trips a rule", () => {
     pause_after: 5,
     position: 7,
   });
-  const { version: _v, created_at: _c, updated_at: _u, error: _e, ...definition } = full;
+  const {
+    version: _v,
+    created_at: _c,
+    updated_at: _u,
+    error: _e,
+    notifies: _n,
+    escalates_to: _t,
+    notes: _o,
+    ...definition
+  } = full;
   expect(ruleFrom(ruleFormOf(full))).toEqual(definition);
   // An empty list notifies nobody, while null selects the default channels.
   expect(ruleFrom(ruleFormOf(rule("a", { channels: [] }))).channels).toEqual([]);
@@ -115,4 +129,27 @@ it("does not capitalize a resource's name", () => {
   expect(scopeTitle({ ...MATCH_ALL, names: ["import"] })).toBe("import");
   expect(scopeTitle({ ...MATCH_ALL, kinds: ["job"], names: ["import"] })).toBe("Jobs import");
   expect(scopeTitle(MATCH_ALL)).toBe("Everything");
+});
+
+it.each([
+  ["a tag precedes all monitors", { tags: ["pay"] }, ["monitors", "all"]],
+  ["so does a name", { names: ["pay-*"] }, ["monitors", "all"]],
+  ["a kind precedes only everything", { kinds: ["job" as const] }, ["all"]],
+  ["every name is everything, and comes last", { names: ["*"] }, []],
+])("places a new rule: %s", (_, when, following) => {
+  const rules = [
+    rule("off", { enabled: false }),
+    rule("db", { when: { ...MATCH_ALL, tags: ["db"] }, position: 1 }),
+    rule("monitors", { when: { ...MATCH_ALL, kinds: ["monitor"] }, position: 2 }),
+    rule("all", { position: 3 }),
+  ];
+  const found = rulesAfterNew(rules, { ...MATCH_ALL, ...when });
+  expect(found.map(({ name }) => name)).toEqual(following);
+});
+
+it("names the channels that get a rule's alerts, until the form changes them", () => {
+  const stored = rule("db", { channels: ["dbteam"], notifies: ["ops"] });
+  const form = ruleFormOf(stored);
+  expect(describeRule(asRouted(form, stored))).toEqual(["Notifies ops immediately."]);
+  expect(asRouted({ ...form, channels: ["web"] }, stored).channels).toEqual(["web"]);
 });

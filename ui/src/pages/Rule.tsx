@@ -3,12 +3,12 @@ import { useParams } from "react-router";
 import { rulesQuery } from "../alerts/queries";
 import { RuleFields } from "../alerts/RuleFields";
 import {
+  asRouted,
   describeRule,
-  matchesEverything,
   NEW_RULE,
   RULE,
   type RuleForm,
-  rulesFromCatchAll,
+  rulesAfterNew,
 } from "../alerts/ruleForm";
 import { scopeTitle } from "../alerts/scope";
 import type { RuleOut } from "../api/schema";
@@ -18,11 +18,10 @@ import { EditResource, FormPage } from "../forms";
 import { saveMerged } from "../forms/merge";
 import { load } from "../forms/resource";
 
-/** A new rule overrides no other, except one for everything, which would hide it. */
+/** A new rule overrides no other, except a more general one, which would hide it. */
 function placeNewRule(rules: readonly RuleOut[]): typeof RULE {
   const last = 1 + Math.max(-1, ...rules.map((rule) => rule.position));
-  const following = (form: RuleForm) =>
-    matchesEverything(form.when) ? [] : rulesFromCatchAll(rules);
+  const following = (form: RuleForm) => rulesAfterNew(rules, form.when);
   return {
     ...RULE,
     toBody: (form, errors) =>
@@ -40,6 +39,7 @@ export default function Rule() {
   const rules = useQuery(rulesQuery());
   const { ref } = useParams();
   if (!rules.data) return <Loading query={rules} />;
+  const stored = rules.data.items.find(({ name }) => name === ref);
   return (
     <EditResource
       resource={ref ? RULE : placeNewRule(rules.data.items)}
@@ -53,8 +53,13 @@ export default function Rule() {
             <Panel title="Summary">
               <div role="status" data-testid="words">
                 <strong>{scopeTitle(editor.form.when)}</strong>
-                {describeRule(editor.form).map((sentence) => (
+                {describeRule(asRouted(editor.form, stored)).map((sentence) => (
                   <div key={sentence}>{sentence}</div>
+                ))}
+                {stored?.notes.map((note) => (
+                  <div key={note} className="tone-warn">
+                    As it is saved, {note}.
+                  </div>
                 ))}
               </div>
             </Panel>

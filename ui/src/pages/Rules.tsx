@@ -5,6 +5,7 @@ import { Link } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { channelsQuery, rulesQuery } from "../alerts/queries";
 import {
+  asRouted,
   describeRule,
   positionsAfterMove,
   RULE,
@@ -116,8 +117,13 @@ function Row({
           · {rule.name}
           {!rule.enabled && " · disabled"}
         </span>
-        <div>{describeRule(ruleFormOf(rule)).join(" ")}</div>
+        <div>{describeRule(asRouted(ruleFormOf(rule), rule)).join(" ")}</div>
         {rule.error && <div className="tone-warn">{capitalize(rule.error)}.</div>}
+        {rule.notes.map((note) => (
+          <div key={note} className="tone-warn">
+            {capitalize(note)}.
+          </div>
+        ))}
       </div>
       <div className="entry-actions">
         <ActionIcon

@@ -26,12 +26,15 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for rules, silences and boards."""
 
     async def render_rules(documents: Sequence[Document]) -> list[dict[str, Any]]:
-        errors = (
-            await context.services.rules.find_errors(documents[0].namespace) if documents else {}
-        )
+        if not documents:
+            return []
+        rules, namespace = context.services.rules, documents[0].namespace
+        errors = await rules.find_errors(namespace)
+        effects = await rules.find_effects(namespace, documents)
         return [
             document_json(rule)
             | {"error": errors.get(rule.name)}
+            | effects[rule.name]._asdict()
             | {name: rule.data.get(name) for name in ("skipped_percent", "failed_percent")}
             for rule in documents
         ]

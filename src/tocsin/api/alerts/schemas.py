@@ -274,6 +274,12 @@ class RuleOut(DocumentOut):
     error: Annotated[
         str | None, Field(description="Set if an earlier rule hides it, or its channel is gone.")
     ]
+    notifies: Annotated[list[str], Field(description="The channels that get its alerts now.")]
+    escalates_to: Annotated[list[str], Field(description="The channels that escalation adds now.")]
+    notes: Annotated[
+        list[str],
+        Field(description="Which subjects earlier rules take, and which channels it cannot use."),
+    ]
 
 
 class SilenceOut(DocumentOut):

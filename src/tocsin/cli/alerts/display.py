@@ -128,6 +128,8 @@ def print_resource_table(kind: str, items: Sequence[Item]) -> None:
         warn_if_unselected(item["name"], item)
         if kind == "rule" and item.get("error"):
             print_note(f"{item['name']}: {item['error']}")
+        for note in item.get("notes", ()):
+            print_note(f"{item['name']}: {note}")
 
 
 def warn_if_unselected(name: str, response: Item) -> None:

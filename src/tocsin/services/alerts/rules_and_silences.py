@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
-from typing import Any, override
+from typing import Any, NamedTuple, override
 
 from tocsin.domain.alerts.incident import AlertType, Severity, SubjectKind
 from tocsin.domain.alerts.policy.codec import (
@@ -13,7 +13,8 @@ from tocsin.domain.alerts.policy.codec import (
     silence_from_json,
     silence_to_json,
 )
-from tocsin.domain.alerts.policy.hidden_rules import find_hiding_rules
+from tocsin.domain.alerts.policy.hidden_rules import find_hidden_parts, find_hiding_rules
+from tocsin.domain.alerts.policy.routing import AlertPolicy, RoutableChannel
 from tocsin.domain.alerts.policy.rules import Rule
 from tocsin.domain.alerts.policy.selectors import SubjectSelector
 from tocsin.domain.alerts.policy.silences import Silence
@@ -21,6 +22,7 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.resources.references import Reference, calendar_references
 from tocsin.domain.schedule import Schedule, parse_schedule, schedule_from_json
+from tocsin.domain.wording.rules import describe_detours, describe_hidden_part
 from tocsin.pacing import cooperatively
 from tocsin.services.alerts.schemas import (
     RuleIn,
@@ -45,6 +47,15 @@ MAX_WARNINGS = 5
 _NEVER_APPLIES = "never applies, because the earlier rule {!r} matches all that it selects"
 
 
+class RuleEffect(NamedTuple):
+    """What a rule does with the present channels and the rules before it."""
+
+    notifies: tuple[str, ...]
+    escalates_to: tuple[str, ...]
+    notes: list[str]
+    """Where that differs from what its fields suggest."""
+
+
 class RuleService(DocumentService):
     """Validates and stores alert rules."""
 
@@ -52,7 +63,7 @@ class RuleService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(RuleIn, data, READ_ONLY)
+        fields = validate_input(RuleIn, data, READ_ONLY.union(RuleEffect._fields))
         problems: list[FieldProblem] = []
 
         escalate, channels = fields.get("escalate"), fields.get("channels")
@@ -104,13 +115,17 @@ class RuleService(DocumentService):
         return await self.warn_of_hidden({after.name})
 
     async def warn_of_hidden(self, saved: Collection[str]) -> list[str]:
-        """Name the rules that never apply, if they or those that hide them were just saved."""
-        hidden = await _find_hidden(await self.list())
-        return [
+        """Name the saved rules that are partly or wholly hidden, and those they hide wholly."""
+        rules = await self.list()
+        hidden = await _find_hidden(rules)
+        warnings = [
             f"the rule {name} {_NEVER_APPLIES.format(earlier)}"
             for name, earlier in hidden.items()
             if name in saved or earlier in saved
-        ][:MAX_WARNINGS]
+        ]
+        parts = await _describe_hidden_parts(rules, set(saved) - hidden.keys())
+        warnings += (f"the rule {name} {part}" for name in parts for part in parts[name])
+        return warnings[:MAX_WARNINGS]
 
     async def list_naming(self, names: Collection[str]) -> list[str]:
         """List the rules and silences that select by one of some names, as in ``rule db``."""
@@ -135,11 +150,45 @@ class RuleService(DocumentService):
         hidden = await _find_hidden(rules)
         return errors | {name: f"it {_NEVER_APPLIES.format(hidden[name])}" for name in hidden}
 
+    async def find_effects(
+        self, namespace: str, documents: Sequence[Document]
+    ) -> dict[str, RuleEffect]:
+        """Return, by name, what some rules of a namespace really do."""
+        channels = tuple(
+            RoutableChannel(
+                name=found.name, default=bool(found.data.get("default")), enabled=found.enabled
+            )
+            for found in await self._store.list_documents(namespace, DocumentKind.CHANNEL)
+        )
+        policy = AlertPolicy(channels=channels)
+        rules = await self._store.list_documents(namespace, self.kind)
+        wanted = {document.name for document in documents} - (await _find_hidden(rules)).keys()
+        parts, effects = await _describe_hidden_parts(rules, wanted), {}
+        async for document in cooperatively(documents):
+            rule = rule_from_json(document.name, document.data)
+            hidden = (f"it {part}" for part in parts.get(rule.name, ()))
+            effects[rule.name] = RuleEffect(
+                notifies=policy.resolve_channels(rule.channels),
+                escalates_to=policy.resolve_channels(rule.escalate_to),
+                notes=[*hidden, *describe_detours(rule, policy)],
+            )
+        return effects
+
+
+def _read_enabled(documents: Sequence[Document]) -> list[Rule]:
+    return [rule_from_json(found.name, found.data) for found in documents if found.enabled]
+
+
+async def _describe_hidden_parts(
+    documents: Sequence[Document], wanted: Collection[str]
+) -> dict[str, list[str]]:
+    found = cooperatively(find_hidden_parts(_read_enabled(documents), wanted))
+    return {rule.name: list(map(describe_hidden_part, parts)) async for rule, parts in found}
+
 
 async def _find_hidden(documents: Sequence[Document]) -> dict[str, str]:
     """Return the name of the rule that hides each hidden one."""
-    rules = [rule_from_json(found.name, found.data) for found in documents if found.enabled]
-    pairs = cooperatively(find_hiding_rules(rules))
+    pairs = cooperatively(find_hiding_rules(_read_enabled(documents)))
     return {rule.name: earlier.name async for rule, earlier in pairs if earlier}
 
 
