@@ -96,3 +96,52 @@ async def test_a_limited_key_silences_only_its_own_part_of_a_large_incident(stor
             "items"
         ]
         assert silence["when"]["names"] == own
+
+
+async def list_numbers(client, query):
+    return [found["number"] for found in (await client.get(f"{INCIDENTS}?{query}")).json()["items"]]
+
+
+async def test_an_incident_has_the_state_of_the_visible_subjects(store):
+    async with guarded(store) as server:
+        api = server.api
+        await fail(api, "payroll", "finance")
+        api.clock.now += 47_000
+        await fail(api, "refund", "support")
+        client = await server.of(tags=["support"])
+        down = (await client.get(f"{INCIDENTS}/1")).json()
+        assert (down["opened_at"], down["closed_at"]) == (down["subjects"][0]["since"], None)
+        (item,) = (await client.get("/api/v1/attention")).json()["items"]
+        assert item["since"] == down["opened_at"]
+        assert await list_numbers(client, "open=true") == [1]
+        assert await list_numbers(client, "open=false") == []
+
+        api.clock.now += 41_000
+        await run(api, "refund", ok=True)
+        api.clock.now += 10 * MINUTE
+        seen = (await client.get(f"{INCIDENTS}/1")).json()
+        assert seen["closing"] == "recovered"
+        assert seen["closed_at"] == seen["subjects"][0]["recovered_at"]
+        assert 41_000 <= seen["downtime_ms"] < 47_000
+        assert await list_numbers(client, "open=true") == []
+        assert await list_numbers(client, "open=false") == [1]
+        assert (await client.get("/api/v1/alerting")).json()["undeliverable_count"] == 0
+        assert (await api.get(f"{INCIDENTS}/1"))["closed_at"] is None
+
+        await api.ask("POST", f"{INCIDENTS}/1/close")
+        (listed,) = (await client.get(INCIDENTS)).json()["items"]
+        assert (listed["closing"], listed["downtime_ms"]) == ("recovered", seen["downtime_ms"])
+        finance = await server.of(name="finance", tags=["finance"])
+        assert (await finance.get(f"{INCIDENTS}/1")).json()["closing"] == "by_hand"
+
+
+async def test_a_limited_key_retries_the_failures_before_a_relapse():
+    async with guarded(InMemory()) as server:
+        await fail(server.api, "payroll", "finance")
+        await fail(server.api, "refund", "support")
+        for ok in (True, False):
+            server.api.clock.now += 5_000
+            await run(server.api, "refund", ok=ok)
+        client = await server.of(role="operator", tags=["support"])
+        response = await client.post(f"{INCIDENTS}/1/retry", json={"dry_run": True})
+        assert response.json()["found"] == 2

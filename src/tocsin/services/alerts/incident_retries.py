@@ -69,9 +69,13 @@ class IncidentRetryService(ScopedService):
             self._scope.namespace,
             [subject.id for subject in subjects if subject.kind is SubjectKind.JOB],
         )
+        # A caller who is limited to tags sees an incident open with the last failures of their own
+        # jobs. Those before a relapse belong to it too.
+        whole = await self._store.find_incident(self._scope.namespace, state.id)
+        opened_at = state.opened_at if whole is None else whole.state.opened_at
         periods = {
             subject.id: (
-                min(subject.since, state.opened_at),
+                min(subject.since, opened_at),
                 subject.recovered_at or state.closed_at or FOREVER,
             )
             for subject in subjects

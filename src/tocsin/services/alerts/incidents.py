@@ -167,11 +167,10 @@ class IncidentService(AuditedService[_Store]):
     async def list_undeliverable(self) -> Sequence[int]:
         """Return the numbers of the open incidents whose alerts no channel can deliver."""
         incidents = await self._store.undeliverable_incidents(self._scope.namespace)
-        return [
-            number
-            for key, number in incidents.items()
-            if self._scope.sees_all_jobs or await self._find_visible_incident(key)
-        ]
+        if self._scope.sees_all_jobs:
+            return list(incidents.values())
+        views = [await self._find_visible_incident(key) for key in incidents]
+        return [view.state.number for view in views if view is not None and view.state.open]
 
     async def alerting_status(self) -> AlertingStatus:
         """Return the undeliverable incidents and failing channels that the caller may see."""

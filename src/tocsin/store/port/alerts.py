@@ -39,7 +39,10 @@ class IncidentQuery:
     subject: str | None = None
     """The id or the name of a job or a monitor."""
     any_tags: tuple[str, ...] | None = None
-    """Only subjects with one of these tags are listed and counted; ``None``: all."""
+    """Only subjects with one of these tags are listed and counted; ``None``: all.
+
+    The state of an incident, and the filter ``open``, then follow ``limit_to_subjects``.
+    """
     incident_id: str | None = None
     number: int | None = None
     limit: int = 100

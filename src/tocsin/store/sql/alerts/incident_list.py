@@ -1,7 +1,6 @@
 """Queries for incidents and their deliveries."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from heapq import nlargest
 from typing import Any
 
@@ -19,6 +18,7 @@ from sqlalchemy import (
     tuple_,
 )
 
+from tocsin.domain.alerts.incident_part import limit_to_subjects
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentQuery, IncidentView
@@ -59,7 +59,7 @@ def find_incidents(conn: Connection, query: IncidentQuery) -> Page[IncidentView]
         while len(found) <= query.limit and (batch := query_incidents(conn, rest)):
             tags, subject = query.any_tags, query.subject
             views = (_load_view_filtered_by_tags(conn, state, tags, subject) for state in batch)
-            found += filter(None, views)
+            found += (view for view in views if view and query.open in {None, view.state.open})
             rest = page.where(key < batch[-1].id)
     return build_page(found, query.limit, end, lambda view: view.state.id)
 
@@ -104,7 +104,8 @@ def _incident_conditions(query: IncidentQuery) -> list[Any]:
         conditions.append(incidents.c.id == query.incident_id)
     if query.number is not None:
         conditions.append(incidents.c.number == query.number)
-    if query.open is False:
+    # For a caller who is limited to tags, an open incident can be closed.
+    if query.open is False and query.any_tags is None:
         # Write the condition as an expression that no index matches. Otherwise SQLite may read all
         # closed incidents from their index, and then sort them.
         conditions.append(func.coalesce(incidents.c.closed_at, -1) >= 0)
@@ -156,9 +157,8 @@ def _load_view_filtered_by_tags(
     if not any(required in (None, member.id, member.name) for member in visible):
         return None
     visible.sort(key=lambda member: (member.recovered_at is not None, member.since, member.id))
-    down = sum(member.recovered_at is None for member in visible)
     return IncidentView(
-        state=replace(incident, subjects=len(visible), down=down),
+        state=limit_to_subjects(incident, visible),
         subjects=visible[:MAX_LISTED_SUBJECTS],
     )
 

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, Select, select, text
 
 from tocsin.domain.alerts.incident import AlertType, Subject, SubjectKind
+from tocsin.domain.alerts.incident_part import find_opening
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.policy.routing import AlertPolicy
 from tocsin.domain.alerts.subject_order import order_subjects
@@ -212,6 +213,8 @@ class AttentionReader:
         for key, part in subjects.items():
             covers = (warned.get(own, own) for own in ids[key])
             item = incident_item(states[key], covers, self._now)
+            if self._tags is not None and part:
+                item = replace(item, since=find_opening(states[key], part))
             yield add_subjects(item, part, len(ids[key]), quiet)
 
     def _find_quiet(self, subjects: Sequence[Subject]) -> set[str]:
