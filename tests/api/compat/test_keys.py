@@ -79,6 +79,16 @@ async def test_a_key_that_is_limited_to_tags_sees_what_it_makes() -> None:
         assert job["tags"] == ["job-scheduler", "old", "older"]
 
 
+@pytest.mark.parametrize("tags", [None, frozenset({"old"})], ids=["unlimited", "limited"])
+async def test_a_key_that_is_limited_to_tags_sees_no_nodes(tags: frozenset[str] | None) -> None:
+    async with serving(grant=Grant(role=Role.VIEWER, tags=tags)) as (_, client):
+        client.base = "/compat/scheduled-db"
+        await client.ask("GET", "/debug/cluster", status=403 if tags else 200)
+        node = {"node_id": "unknown", "address": "unknown"}
+        await client.ask("POST", "/join", node, status=403 if tags else 400)
+        assert bool((await client.ask("GET", "/health"))["node_id"]) == (tags is None)
+
+
 async def test_jobs_of_others_are_not_there_for_a_dialect(gate: Guarded, client: Client) -> None:
     key = {"Authorization": f"Bearer {SECRET}"}
     made = await gate.api.ask("POST", "/api/v1/jobs", status=201, json=JOB, headers=key)

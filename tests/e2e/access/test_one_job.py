@@ -67,6 +67,7 @@ def test_their_first_page_has_no_link_that_they_cannot_open(visit, node, receive
         tabs = page.locator("nav a[href*='/ns/']").evaluate_all(LINKS)
         pending |= set(tabs) - opened
     assert len(opened) > 8
+    assert not [path for path in opened if path.endswith(("/cluster", "/runners"))]
 
 
 def test_a_viewer_is_given_one_job_in_the_form(visit, node):

@@ -31,6 +31,7 @@ import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { HeldBanner } from "../restore/HeldBanner";
+import { runnersQuery } from "../runners/query";
 import { AccountMenu } from "./AccountMenu";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
@@ -47,7 +48,12 @@ const ShortcutHelp = lazy(() => import("./ShortcutHelp"));
 
 export function Shell() {
   const session = useSession();
-  const items = navFor(features, session.refusal);
+  const runners = useQuery({
+    ...runnersQuery,
+    enabled: features.has("runners") && session.tags !== null,
+    refetchInterval: 60_000,
+  });
+  const items = navFor(features, session.refusal, Boolean(runners.data?.items.length));
   if (session.namespaces.length > 1 && session.tags === null) items.unshift(ALL_NAMESPACES);
   const [menu, { open, close }] = useDisclosure();
   const [palette, setPalette] = useState(false);

@@ -18,8 +18,20 @@ it("shows only what the server has", () => {
 
 it("opens a section at the first page that the user may see", () => {
   const has = new Set(["keys", "secrets"]);
-  const settings = (refusal: () => string | null) => sectionsOf(navFor(has, refusal)).at(-1)?.path;
-  expect([settings(all), settings(() => "no")]).toEqual(["/keys", "/cluster"]);
+  const settings = (refusal: (action: string) => string | null) =>
+    sectionsOf(navFor(has, refusal)).at(-1)?.path;
+  const viewer = (action: string) => (action === "read" ? null : "no");
+  expect([settings(all), settings(viewer)]).toEqual(["/keys", "/cluster"]);
+});
+
+it("shows somebody who is limited to tags no cluster, and runners only if they have any", () => {
+  const has = new Set(["runners"]);
+  const limited = (_: string, scope?: { allTags?: boolean }) => (scope?.allTags ? "no" : null);
+  const pages = (items: { path: string }[]) =>
+    items.map(({ path }) => path).filter((path) => ["/runners", "/cluster"].includes(path));
+  expect(pages(navFor(has, limited, false))).toEqual([]);
+  expect(pages(navFor(has, limited, true))).toEqual(["/runners"]);
+  expect(pages(navFor(has, all, false))).toEqual(["/runners", "/cluster"]);
 });
 
 it("shows admin pages only to admins", () => {

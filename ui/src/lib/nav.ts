@@ -127,6 +127,7 @@ export const NAV: readonly NavItem[] = [
     label: "Cluster",
     section: "Settings",
     key: "c",
+    needs: ["read", ALL_TAGS],
     keywords: "server nodes throughput start delay statistics",
   },
   {
@@ -204,10 +205,14 @@ const FEATURES_WITH_PAGE = new Set([
 export function navFor(
   features: ReadonlySet<string>,
   refusal: (action: Action, scope?: RequiredScope) => string | null,
+  seesRunners = false,
 ): NavItem[] {
+  // Somebody who is limited to tags cannot add a runner, so an empty list is of no use.
+  const hidesRunners = !seesRunners && refusal("read", ALL_TAGS) !== null;
   return NAV.filter(
     (item) =>
       (!item.feature || (features.has(item.feature) && FEATURES_WITH_PAGE.has(item.feature))) &&
+      !(item.path === "/runners" && hidesRunners) &&
       (!item.needs || refusal(...item.needs) === null),
   );
 }

@@ -1,6 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
 import { clusterQuery } from "../api/queries";
-import { useSession } from "../api/session";
 import { Throughput } from "../cluster/Throughput";
 import { ErrorNote } from "../components/ErrorNote";
 import { ClusterProblems, NodeTable } from "../components/Nodes";
@@ -13,7 +12,6 @@ export default function Cluster() {
   useTitle("Cluster");
   const cluster = useQuery(clusterQuery());
   const data = cluster.data;
-  const { tags } = useSession();
   const replication = data?.replication;
   const hasNoLeader = replication?.leader === null;
   // In a replicated cluster only the leader makes calls, so only its capacity counts.
@@ -98,8 +96,7 @@ export default function Cluster() {
             the other nodes take over its work.
           </p>
         )}
-        {/* Statistics cover all jobs, so the server denies them to a key that is limited to tags. */}
-        {tags === null && <Throughput />}
+        <Throughput />
       </div>
     </>
   );

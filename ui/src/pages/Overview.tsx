@@ -27,18 +27,18 @@ const StartCards = lazy(() => import("../start/StartCards"));
 
 export default function Overview() {
   useTitle("Overview");
+  // The server denies the statistics and the cluster to a key that is limited to tags.
+  const { tags, limitedRoles } = useSession();
+  const limited = tags !== null;
   const stats = useQuery(statsQuery("1h", "1m"));
   const health = useQuery(healthQuery());
   const ready = useQuery(readyQuery());
-  const cluster = useQuery(clusterQuery());
+  const cluster = useQuery({ ...clusterQuery(), enabled: !limited });
   const alerting = useQuery({ ...alertingQuery(), retry: false });
   const [limit, setLimit] = useState(FIRST_ROWS);
   const attention = useQuery(attentionQuery(limit));
   const undone = useQuery(undoneTotalsQuery());
   const summary = attention.data;
-  // Statistics cover the namespace, so the server denies them to a key that is limited to tags.
-  const { tags, limitedRoles } = useSession();
-  const limited = tags !== null;
   const failure = [attention, undone, stats, cluster, alerting]
     .map(({ error }) => error)
     .find((error) => error && !isDenied(error));

@@ -131,6 +131,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         PREFIX,
         summary="List runners",
+        description="A key that is limited to tags sees only those that its jobs select.",
         responses=response_docs(200, RunnerList, "All runners, by name"),
     )
     @requires(Action.READ)

@@ -27,7 +27,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "revoked nodes are not listed.",
         responses=response_docs(200, ClusterOut, "All nodes, by name and start", example=EXAMPLE),
     )
-    @requires(Action.READ)
+    @requires(Action.READ, all_tags=True)
     async def get_cluster() -> Response:
         return json_response(cluster_json(await cluster.snapshot()))
 

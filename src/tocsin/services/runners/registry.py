@@ -28,7 +28,8 @@ from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.runners.schedules import ScheduleService
-from tocsin.store.port import AuditStore, NodeReader, RunnerStore
+from tocsin.services.runners.visibility import filter_visible_runners
+from tocsin.store.port import AuditStore, JobStore, NodeReader, RunnerStore
 
 MAX_RUNNERS = 10_000
 """Per namespace; the list is not paginated."""
@@ -42,7 +43,7 @@ AllowSchedules = Annotated[
 ]
 
 
-class _Store(AuditStore, NodeReader, RunnerStore, Protocol): ...
+class _Store(AuditStore, JobStore, NodeReader, RunnerStore, Protocol): ...
 
 
 @with_config(STRICT)
@@ -91,12 +92,14 @@ class RunnerService(AuditedService[_Store]):
         self._schedules = schedules
 
     async def all(self) -> Sequence[Runner]:
-        """List the namespace's runners by name."""
-        return await self._store.list_runners(self._scope.namespace)
+        """List the namespace's runners that the caller may see, by name."""
+        found = await self._store.list_runners(self._scope.namespace)
+        return await filter_visible_runners(self._store, self._scope, found)
 
     async def get(self, name: str) -> Runner:
-        """Return a runner; raises ``NotFound`` if it is unknown."""
-        found = await self._store.list_runners(self._scope.namespace, name=name)
+        """Return a runner; raises ``NotFound`` if it is unknown, or hidden from the caller."""
+        named = await self._store.list_runners(self._scope.namespace, name=name)
+        found = await filter_visible_runners(self._store, self._scope, named)
         if not found:
             raise _not_found(name)
         return found[0]

@@ -11,6 +11,7 @@ from tocsin.domain.search.terms import SearchHit, SearchTerm, drop_kind_terms, p
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import ScopedService
+from tocsin.services.runners.visibility import filter_visible_runners
 from tocsin.store.port import (
     AlertStore,
     DocumentStore,
@@ -66,6 +67,7 @@ class SearchService(ScopedService):
         if looks_like_uuid(terms[0].word):
             return _filter_by_namespace(await self._find_by_id(terms[0].word), namespaces)
         others = _filter_by_namespace(await self._list_config_resources(), namespaces)
+        others += await self._list_runners(namespaces)
         others += await self._list_incidents(terms, namespaces)
         found = await self._find_matches(terms, others, namespaces, limit)
         fuzzy = parse_terms(query, fuzzy=True)
@@ -146,15 +148,6 @@ class SearchService(ScopedService):
             for secret in await self._store.list_secrets()
             if secret.name != SIGNING
         ]
-        found += [
-            SearchHit(
-                kind="runner",
-                namespace=runner.namespace,
-                name=runner.name,
-                detail=", ".join(runner.labels),
-            )
-            for runner in await self._store.list_runners(None)
-        ]
         if scope.grant.allows(Action.ADMIN):
             keys = await self._store.list_keys(
                 None if scope.grant.all_namespaces else scope.grant.namespace
@@ -166,6 +159,22 @@ class SearchService(ScopedService):
                     SearchHit(kind="key", namespace=namespace, name=key.name, detail=key.grant.role)
                 )
         return found
+
+    async def _list_runners(self, namespaces: Sequence[str] | None) -> list[SearchHit]:
+        runners = [
+            runner
+            for runner in await self._store.list_runners(None)
+            if namespaces is None or runner.namespace in namespaces
+        ]
+        return [
+            SearchHit(
+                kind="runner",
+                namespace=runner.namespace,
+                name=runner.name,
+                detail=", ".join(runner.labels),
+            )
+            for runner in await filter_visible_runners(self._store, self._scope, runners)
+        ]
 
     async def _list_incidents(
         self, terms: Sequence[SearchTerm], namespaces: Sequence[str] | None

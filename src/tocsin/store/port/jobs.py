@@ -54,6 +54,8 @@ class JobQuery:
     """Case-insensitive search in name, description and target (URL or log text)."""
     runner: str | None = None
     """A label that a command job selects. Some other jobs may match too; callers check each."""
+    has_runner: bool = False
+    """Only command jobs. As with ``runner``, some other jobs may match too."""
     kind: str | None = None
     """The schedule kind, such as ``cron``."""
     last_state: State | None = None

@@ -193,10 +193,13 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         # The total would reveal the usage of other namespaces.
         sees_total = get_caller(request).sees_all_namespaces
         used = (await stats.usage()).bytes if sees_total else sum(size for _, _, size in found)
+        role = nodes.node_role_json(await cluster.snapshot())
+        if not get_caller(request).scope.sees_all_jobs:
+            role |= {"node_id": "", "leader": ""}
         return json_response(
             {
                 "status": "degraded" if degraded else healthy if ready else "unhealthy",
-                **nodes.node_role_json(await cluster.snapshot()),
+                **role,
                 "memory": {
                     "current_bytes": used,
                     "limit_bytes": max_bytes,
@@ -224,13 +227,13 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     router.get("/metrics")(metrics_endpoint(context))
 
     @router.get("/debug/cluster")
-    @requires(Action.READ)
+    @requires(Action.READ, all_tags=True)
     async def get_cluster(request: Request) -> Response:
         jobs = await scoped(request).render_all(lambda view: view.job.id)
         return json_response(nodes.cluster_json(await cluster.snapshot(), len(jobs)))
 
     @router.post("/join")
-    @requires(Action.READ)
+    @requires(Action.READ, all_tags=True)
     async def join(request: Request) -> Response:
         body = await RequestFields.from_request(request, limits.body)
         body.require("node_id", "address")

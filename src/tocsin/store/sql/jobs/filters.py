@@ -99,6 +99,8 @@ def build_filter(conn: Connection, query: JobQuery) -> JobFilter | None:
         if set(query.healths) == {JobHealth.NEW}:
             conditions.append(HAS_NO_PROOF)
         conditions.append(build_rank(query.now).in_([RANKS[state] for state in query.healths]))
+    if query.has_runner:
+        conditions.append(jobs.c.spec.like('%"runner":%'))
     if query.runner is not None:
         conditions.append(jobs.c.spec.like(f'%"runner":%"{query.runner}"%'))
     if query.text:
