@@ -182,6 +182,8 @@ async def test_a_rule_says_where_its_alerts_go(api, named, disabled, notifies, n
     rule = await api.get(f"{API}/rules/db")
     notes = [f"{note}, because db is disabled"] if note else []
     assert (rule["notifies"], rule["notes"]) == (notifies, notes)
+    read = {name: rule[name] for name in ("channels", "notifies", "escalates_to", "notes")}
+    await api.ask("PUT", f"{API}/rules/db", status=200, json=read)
     refusal = await api.ask("PUT", f"{API}/rules/db", status=422, json={"notifies": notifies})
     assert "is read-only" in refusal.json()["detail"]
 

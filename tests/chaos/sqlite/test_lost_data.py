@@ -181,10 +181,11 @@ def test_a_node_without_its_files_stops_confirming_alerts_and_saves_its_data(
 def test_a_malformed_file_alerts_at_once_although_the_node_goes_on(server, receiver):
     add_channel(server.start(), receiver)
     wait_until(lambda: any(server.events("outage.channels_loaded")), "the channel is known")
-    break_table(server.database, "runners")
-    assert server.client.post("/api/v1/runners", json={"name": "db-1"}).is_server_error
-    wait_until(receiver.count, "it alerts", timeout=30)
     add_job(server)
+    break_table(server.database, "jobs")
+    assert server.client.get("/api/v1/jobs/pay").is_server_error
+    wait_until(receiver.count, "it alerts", timeout=59)  # An outage alerts after a minute.
+    assert server.get("/channels")["items"]
     assert (receiver.count(), len(list(server.events("store.damaged")))) == (1, 1)
 
 

@@ -63,7 +63,10 @@ class RuleService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(RuleIn, data, READ_ONLY.union(RuleEffect._fields))
+        effects = set(RuleEffect._fields)
+        if isinstance(data, dict) and effects <= data.keys():  # It sends back what it has read.
+            data = {key: value for key, value in data.items() if key not in effects}
+        fields = validate_input(RuleIn, data, READ_ONLY | effects)
         problems: list[FieldProblem] = []
 
         escalate, channels = fields.get("escalate"), fields.get("channels")
