@@ -72,8 +72,8 @@ WHOLE = (
     # Of monitors and alerts the earliest one is looked for.
     "watches_look", "incidents_look", "channel_states_due", "incident_subjects_down",
     "deferred_attempts_due", "deferred_attempts_open", "jobs_timed_pause", "backfills_due",
-    # A claim looks for any one entry.
-    "pool_entries_queue",
+    # A claim, and a result, looks for any one entry.
+    "pool_entries_queue", "undone_periods_latest",
     # Results look for any one link, and the poller for the earliest wait and edit.
     "job_parents_children", "parent_waits_due", "job_parents_stale",
     # These hold only what is down or has a pending message.
