@@ -57,7 +57,9 @@ export const command: TargetKind<CommandForm> = {
   testCallUnavailable: "To test a command, save the job and run it.",
   ignoresStatusCodes: true,
   whyNoRetries: (on) =>
-    on?.some((condition) => ["exit", "exit_status", "command_timeout", "keyword"].includes(condition))
+    on?.some((condition) =>
+      ["exit", "exit_status", "command_timeout", "keyword"].includes(condition),
+    )
       ? null
       : "A failed command is not retried",
   summary: (target) =>

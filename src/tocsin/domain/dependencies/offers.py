@@ -7,6 +7,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.jobs.parameters import list_inherited, resolve_values
+from tocsin.domain.runners.progress import has_started
 from tocsin.domain.runners.rolling_runs import sort_naturally
 from tocsin.domain.targets.command import CommandTarget
 
@@ -57,10 +58,7 @@ def find_host(run: Execution) -> list[str]:
 def list_started_hosts(run: Execution) -> list[str]:
     """Return the runners on which a command for all runners has started, in any attempt."""
     shares = (share for attempt in run.attempts for share in attempt.shares.items())
-    ended = {"succeeded", "failed", "cancelled"}
-    return sort_naturally(
-        {name for name, own in shares if own.get("status") in ended and own.get("started", True)}
-    )
+    return sort_naturally({name for name, own in shares if has_started(own)})
 
 
 def list_failed_hosts(run: Execution) -> list[str]:
