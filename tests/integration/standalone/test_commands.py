@@ -211,7 +211,7 @@ def test_the_shorter_timeout_applies(host, node):
         pytest.param("sleep 600 >/dev/null 2>&1 &", None, 1, id="an idle helper holds no output"),
         pytest.param("sleep 600 >/dev/null &", "sleep", 0, id="standard error is output too"),
         pytest.param(
-            "sleep 600 >/dev/null 2>&1 & sleep 600 &", "sleep", 1, id="a helper outlives the work"
+            "sleep 600 >/dev/null 2>&1 & sleep 600 &", "sleep", 0, id="a failure ends the session"
         ),
         pytest.param(
             "setsid sleep 600 & sleep 600 >/dev/null 2>&1 &", None, 2, id="a helper and a daemon"
@@ -234,6 +234,13 @@ def test_work_that_is_left_running_fails_the_run_and_daemons_live_on(
         and f"the runner stopped what the command left running ({stopped}); "
         "add `wait` to the script, stop it there, or set keep_background"
     )
+
+
+@pytest.mark.slow
+def test_a_failed_script_leaves_no_worker_for_its_retry_to_meet(host, node):
+    start(host, node, left="set -e; sleep 600 >/dev/null 2>&1 & false; wait")
+    result = node.offer("left").wait()
+    assert (result["exit_code"], result.get("error"), host.sleepers()) == (1, None, [])
 
 
 @pytest.mark.needs("postgres", "root")

@@ -40,13 +40,6 @@ class Process(NamedTuple):
     start_time: int
 
 
-class Output(NamedTuple):
-    """A command's session, and the inode of the pipe that takes its output."""
-
-    session: int
-    inode: int
-
-
 class _ProcessStat(NamedTuple):
     parent: int
     group: int
@@ -192,33 +185,27 @@ def find_process(pid: int) -> Process | None:
     return found[0] if found else None
 
 
-def signal_descendants(*numbers: int, writers_of: Output | None = None) -> list[Process]:
+def signal_descendants(*numbers: int, session: int | None = None) -> list[Process]:
     """Send signals to the process groups of this process's descendants, and return the latter.
 
-    With ``writers_of``, those that have left its session or closed its pipe are left alone.
+    With ``session``, those in other sessions are left alone.
     """
     table, own = _list_processes(), os.getpid()
     living = _with_descendants(table, {own})
     # A process that keeps forking and exiting outruns the scan, but not a signal to its group.
     children = [process for process, status in table.items() if status.parent == own]
-    spared = set()
-    if writers_of is not None:
-        session, inode = writers_of
-        children = [process for process in children if table[process].session == session]
+    if session is not None:
         living = [process for process in living if table[process].session == session]
-        spared = {process for process in living if not _holds_pipe(process, inode)}
-        living = [process for process in living if process not in spared]
-    mixed = {table[process].group for process in spared}
-    send_signals((process for process in living if table[process].group in mixed), *numbers)
+        children = [process for process in children if table[process].session == session]
     for group in dict.fromkeys(table[process].group for process in living + children):
-        if group != own and group not in mixed:
+        if group != own:
             with suppress(ProcessLookupError, PermissionError):
                 for number in numbers:
                     os.killpg(group, number)
     return living
 
 
-def _holds_pipe(process: Process, inode: int) -> bool:
+def holds_pipe(process: Process, inode: int) -> bool:
     """Whether a process has a pipe open. One that cannot be examined, as under sudo, counts."""
     try:
         for link in Path(f"/proc/{process.pid}/fd").iterdir():

@@ -15,8 +15,7 @@ from typing import Any
 from tocsin.standalone.runner.policy import ProcessSpec
 from tocsin.standalone.runner.processes import (
     Launcher,
-    Output,
-    Process,
+    holds_pipe,
     name_processes,
     signal_descendants,
 )
@@ -143,41 +142,39 @@ class ProcessTree:
         return self._pipe is not None and not self._is_empty
 
     def _stop_leftovers(self) -> dict[str, str]:
-        """Stop the command's unfinished work, and return the error that this causes.
+        """Stop a failed run's session, and return the error that unfinished work causes.
 
-        That is a process in its session that still holds its output, as after ``upload &``. Any
+        That is a process in the session that still holds the output, as after ``upload &``. Any
         other means to stay, such as the database of ``pg_ctl start`` or a connection of ``ssh``.
         It keeps the open files that it has inherited from the script, and so the lock of a
-        ``flock`` without ``--close``.
+        ``flock`` without ``--close``. But the retry of a failed run must not meet its workers.
         """
-        work = self._signal_unfinished_work()
+        session = signal_descendants(session=self.pid)
+        inode = None if self._pipe is None else os.fstat(self._pipe).st_ino
+        is_unfinished = inode is not None and any(holds_pipe(own, inode) for own in session)
+        code = os.waitstatus_to_exitcode(self._status or 0)
+        work = session if is_unfinished or code not in (self._spec.success_codes or (0,)) else []
         if daemons := [process for process in signal_descendants() if process not in work]:
             self._write_notice(f"left running as a daemon: {name_processes(daemons)}")
         if not work:
             return {}
         stopped = f"stopped what the command left running ({name_processes(work)})"
-        self._terminate(self._signal_unfinished_work)
+        self._terminate(session=self.pid)
         self._write_notice(stopped)
         cures = "add `wait` to the script, stop it there, or set keep_background"
-        return {"error": f"the runner {stopped}; {cures}"}
+        return {"error": f"the runner {stopped}; {cures}"} if is_unfinished else {}
 
-    def _signal_unfinished_work(self, *numbers: int) -> list[Process]:
-        if self._pipe is None:  # Nothing holds the output.
-            return []
-        output = Output(self.pid, os.fstat(self._pipe).st_ino)
-        return signal_descendants(*numbers, writers_of=output)
-
-    def _terminate(self, send: Callable[..., list[Process]] = signal_descendants) -> None:
-        """Stop the processes that ``send`` reaches, with SIGTERM and then SIGKILL."""
+    def _terminate(self, session: int | None = None) -> None:
+        """Stop all processes, or one session's, with SIGTERM and then SIGKILL."""
 
         def have_ended() -> bool:
-            return self._is_empty or not (send is signal_descendants or send())
+            return self._is_empty or not (session is None or signal_descendants(session=session))
 
-        send(signal.SIGTERM, signal.SIGCONT)
+        signal_descendants(signal.SIGTERM, signal.SIGCONT, session=session)
         self._relay_until(have_ended, self._spec.kill_after, lambda: self._kill_by)
         note_at, interval = time.monotonic() + UNKILLABLE_AFTER, KILL_INTERVAL
         while not have_ended():
-            living = send(signal.SIGKILL)
+            living = signal_descendants(signal.SIGKILL, session=session)
             if time.monotonic() > note_at:
                 pids = ", ".join(str(process.pid) for process in sorted(living)[:10])
                 self._write_notice(f"cannot kill process {pids}; the run ends when it does")
