@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import JobSpec
 
 MAX_EARLY_RETRIES = 20
@@ -59,6 +59,7 @@ def start_retry_early(waiting: Execution, now: Millis) -> Execution | None:
     return replace(waiting, available_at=now, context=context)
 
 
-def was_started_early(run: Execution) -> bool:
-    """Whether a request has brought a run's last attempt forward."""
-    return 0 < (run.context or NO_CONTEXT).early_attempt == len(run.attempts)
+def was_just_retried(run: Execution, now: Millis) -> bool:
+    """Whether a request has brought a run's last attempt forward, and may now come again."""
+    is_recent = now - (run.finished_at or now) < 10 * MINUTE
+    return is_recent and 0 < (run.context or NO_CONTEXT).early_attempt == len(run.attempts)

@@ -10,7 +10,6 @@ from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
 from tocsin.domain.claims.queue_limits import MAX_QUEUED_TRIGGERS
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
-from tocsin.domain.executions.waiting_retries import was_started_early
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.refusals import OnRepeat, refuses_repeats
@@ -162,8 +161,8 @@ class RetryService(ScopedService):
         wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
         if wanted and (len(periods) == 1 or not is_runnable(job)):
             is_success = before.state is State.SUCCEEDED
-            if is_success and on_repeat is OnRepeat.UNSAID and was_started_early(before):
-                raise _second_request_error(before)
+            if is_success and on_repeat is OnRepeat.UNSAID:
+                retries.refuse_second_request(before)
             # To name a success is to ask for its repeat, but a payment needs that said. So does a
             # run that the user may have seen while it waited for its retry.
             is_asked = is_success and len(before.attempts) < 2 and not refuses_repeats(job)
@@ -248,14 +247,6 @@ def _already_retried_error(execution: Execution, retry: Execution) -> Conflict:
     return Conflict(
         f"run {execution.id} was already retried, and run {retry.id} succeeded; "
         "retry that one to run its period once more",
-        code="already_retried",
-    )
-
-
-def _second_request_error(execution: Execution) -> Conflict:
-    return Conflict(
-        f"run {execution.id} was already retried, and has succeeded; to run its period once more, "
-        "use the option repeat (--repeat)",
         code="already_retried",
     )
 

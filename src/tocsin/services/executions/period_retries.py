@@ -14,6 +14,7 @@ from tocsin.domain.executions.model import (
     TriggerKind,
 )
 from tocsin.domain.executions.run_context import as_starter, update_context
+from tocsin.domain.executions.waiting_retries import was_just_retried
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.periods.parents import needs_parents
@@ -64,6 +65,15 @@ class PeriodRetries(RunRequestService):
         """Warn if these retries may do work twice, or raise ``Conflict`` if that is refused."""
         warn = partial(warn_of_repeats, entries=entries, on_repeat=on_repeat, is_single=is_single)
         return await self._store.read_periods(warn, now=self._now()) if entries else []
+
+    def refuse_second_request(self, success: Execution) -> None:
+        """Raise ``Conflict`` if a run has just succeeded at a retry that a request had started."""
+        if was_just_retried(success, self._now()):
+            raise Conflict(
+                f"run {success.id} was already retried, and has succeeded; to run its period once "
+                "more, use the option repeat (--repeat)",
+                code="already_retried",
+            )
 
     async def omit_done(self, repeats: Sequence[Repeat], jobs: Mapping[str, Job]) -> list[Repeat]:
         """Leave out the undone periods whose work a later run has done."""
