@@ -6,6 +6,7 @@ import uuid
 from tests.api.harness import serving
 from tests.support.scale import scaled
 from tocsin.domain.resources.kinds import KINDS, SECTIONS, plural
+from tocsin.services.alerts.rules_and_silences import RuleEffect
 from tocsin.store.port import StorageLimits
 
 API = "/api/v1"
@@ -45,7 +46,10 @@ def errors(plan):
 
 async def state(api):
     """Read every resource through its own route, without what rules say of other resources."""
-    derived = {("channel", "unselected"), ("rule", "error")}
+    derived = {
+        ("channel", "unselected"),
+        *(("rule", name) for name in ("error", *RuleEffect._fields)),
+    }
     return {
         f"{kind}/{item['name']}": {key: item[key] for key in item if (kind, key) not in derived}
         for kind in (*KINDS, "owner")

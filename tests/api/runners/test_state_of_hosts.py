@@ -8,6 +8,9 @@ __all__ = ["fleet", "on_each_store"]
 
 VERSION = {"version": {"default": "1"}}
 LATEST = {"periods": [{"period": "latest"}]}
+both_ways = pytest.mark.parametrize(
+    "way", ["retry", pytest.param("repair", marks=pytest.mark.slow)]
+)
 rolling_or_not = pytest.mark.parametrize("at_once", [1, None], ids=["rolling", "together"])
 
 
@@ -38,7 +41,7 @@ async def statuses(fleet):
 
 
 @rolling_or_not
-@pytest.mark.parametrize("way", ["retry", "repair"])
+@both_ways
 @pytest.mark.parametrize(
     ("edit", "begins_again"),
     [
@@ -76,7 +79,7 @@ async def test_a_success_since_the_edit_counts(on_each_store):
 
 
 @rolling_or_not
-@pytest.mark.parametrize("way", ["retry", "repair"])
+@both_ways
 @pytest.mark.parametrize("is_rollback", [True, False], ids=["a rollback", "a handler on one host"])
 async def test_a_rerun_begins_again_after_a_rollback(fleet, at_once, way, is_rollback):
     await fleet.add("undo", target={"all_runners": is_rollback})
@@ -140,6 +143,25 @@ async def test_an_older_deploy_after_a_later_one(on_each_store, later, failing, 
     assert await settle(fleet) == hosts
 
 
+@pytest.mark.parametrize("path", ["jobs/deploy/repairs", "incidents/1/retry"])
+async def test_two_failed_deploys_end_with_the_newer_version_everywhere(fleet, path):
+    await add(fleet, params=VERSION)
+    for version in "89":
+        await deploy(fleet, "c", version=version)
+    await fleet.api.client.post(f"/api/v1/{path}", json={})
+    await settle(fleet)
+    await fleet.wait(1)
+    assert {run.host: run.env["VERSION"] for run in fleet.started} == dict.fromkeys("abc", "9")
+    assert await statuses(fleet) == []
+
+
+async def test_a_later_deploy_to_chosen_hosts_needs_a_check_too(fleet):
+    await add(fleet, params=VERSION)
+    await deploy(fleet, "b", version="8")
+    await fleet.post("jobs/deploy/trigger", {"params": {"version": "9"}, "runners": list("abc")})
+    assert (await settle(fleet), await statuses(fleet)) == ("abc", ["check"])
+
+
 async def test_runs_without_turns_are_independent_of_later_ones(fleet):
     await add(fleet, None, params=VERSION)
     run = await deploy(fleet, "b", version="8")
@@ -186,5 +208,15 @@ async def test_a_run_names_the_drained_host_that_it_leaves_out(fleet, at_once):
     asked = await fleet.post("jobs/deploy/trigger")
     assert "deploy leaves out the drained runner b" in asked.headers["tocsin-warning"]
     assert await settle(fleet) == "ac"
-    (attempt,) = (await fleet.last("deploy"))["attempts"]
-    assert attempt["details"]["warning"] == "this run leaves out the drained runner b"
+    run = await fleet.last("deploy")
+    assert run["latest_attempt"]["warning"] == "this run leaves out the drained runner b"
+
+
+async def test_a_repair_names_the_drained_host_on_which_alone_it_has_failed(fleet):
+    await add(fleet)
+    await deploy(fleet, "c")
+    await fleet.post("runners/c/drain", status=200)
+    asked = await fleet.post("jobs/deploy/repairs", {})
+    assert "deploy leaves out the drained runner c" in asked.headers["tocsin-warning"]
+    assert await fleet.wait(2) == []
+    assert "drained runner c" in (await fleet.last("deploy"))["latest_attempt"]["warning"]

@@ -152,7 +152,7 @@ async def test_a_job_can_ask_for_a_retry_after_silence(quick):
 async def test_a_failure_is_retried_only_on_request(quick, report, kind, retried):
     runner = await quick.runner("db-1")
     await quick.job()
-    await quick.job(name="again", retry={"on": ["exit"]})
+    await quick.job(name="again", retry={"on": ["exit", "command_timeout"]})
     for name, retries in (("export", False), ("again", retried)):
         execution = await quick.trigger(name)
         await runner.send(await runner.start(), "result", **report)

@@ -179,6 +179,17 @@ async def test_a_run_that_repeats_a_credential_shows_it_nowhere(api, target):
         pytest.param({"url": f"{URL}?token={TOKEN}"}, TOKEN, "[secret]", id="a token"),
         pytest.param({"url": f"{URL}?token=ab%2Fcd%2Bef1"}, "ab/cd+ef1", "[secret]", id="decoded"),
         pytest.param({"url": f"{URL}?session=monthly"}, "monthly", "monthly", id="a short word"),
+        *(
+            pytest.param(
+                {"url": URL, "headers": {"X-Token": value}}, value, shown or value, id=name
+            )
+            for name, value, shown in [
+                ("a path", "/run/secrets/db_password", None),
+                ("an address", "https://auth.example.com/token", None),
+                ("a date", "2027-01-10", None),
+                ("a key with slashes", "/K7MDENG/bPxRfiCY", "[secret]"),
+            ]
+        ),
         pytest.param({"url": URL}, "ord8f3k2m9x1q7w5", "ord8f3k2m9x1q7w5", id="an id"),
     ],
 )
@@ -201,6 +212,8 @@ async def test_a_commands_output_is_masked_after_its_results_are_read(quick, cut
     execution, text = await quick.trigger(), f"login={TOKEN}\n".encode()
     run = await runner.start()
     await runner.output(run, 0, text[:cut])
+    edit = {"target": {"env": {"DB_PASSWORD": "another-one"}}}
+    await quick.api.ask("PATCH", f"{JOBS}/export", status=200, json=edit)
     await runner.output(run, cut, text[cut:])
     await runner.send(run, "result", exit_code=0)
     path = f"{API}/executions/{run.partition('.')[0]}"

@@ -22,7 +22,7 @@ LINK = STEP | {"handles": None, "execution_id": None, "status": "in_progress"}
 CHAIN = {"jobs": [LINK], "not_awaited": [], "period": "p", "backfill": None, "finished": False}
 BACKFILL = {"id": "b", "state": "succeeded", "children": []}
 BACKFILLS = {f"GET {JOB}/backfills": [{"items": [BACKFILL]}]}
-REPAIR = {"steps": [STEP], "remaining_total": 0, "more": False}
+REPAIR = {"steps": [STEP], "remaining_total": 0, "under_way": [], "more": False}
 BATCH = {"items": [STEP], "left_out": [], "starts": [], "next_cursor": None, "as_of": "now"}
 OUTPUT = {"items": [], "more": False, "next_offset": 1, "state": "claimed"}
 

@@ -124,6 +124,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         started = await scoped(request).repair(
             ref, data, key=request.headers.get("idempotency-key")
         )
+        warn(request, *started.warnings)
         return await concealed_response(
             context, request, repair_json(started), 202, replay_headers(started.replayed)
         )

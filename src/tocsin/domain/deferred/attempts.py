@@ -117,6 +117,8 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     """Identifies the target with which a rolling run has begun."""
     work_hash: str = ""
     """Identifies the command with which a run on all runners has begun."""
+    typed: tuple[str, ...] = ()
+    """The typed credentials that its runners have got. An edit of the job must not unmask them."""
     drained: tuple[str, ...] = ()
     """The runners that a run on all runners has left out, because they were drained."""
     details: dict[str, Any] = field(default_factory=dict)

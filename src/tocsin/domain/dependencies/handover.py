@@ -28,12 +28,13 @@ from tocsin.domain.dependencies.offers import (
 from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, State, close_execution
 from tocsin.domain.executions.run_context import NO_CONTEXT, RunContext, update_context
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec
+from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.jobs.parameters import Parameter, find_value_problem, list_inherited
 from tocsin.domain.periods.parents import (
     check_needs_of_date,
 )
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.refusals import refuses_repeats
 from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.command import CommandTarget
@@ -57,11 +58,13 @@ class _Unusable(Exception):
 
 
 def needs_handover(run: Execution, job: Job) -> bool:
-    """Whether a claimed run has yet to take something from the runs that it follows."""
+    """Whether a claimed run has yet to take something from other runs, or to choose its hosts."""
     spec, context = job.spec, run.context or NO_CONTEXT
-    if run.attempts or not (spec.after or context.handles):
+    if run.attempts:
         return False
-    return follows_host(spec) or bool(list_inherited(spec.params))
+    is_follower = bool(spec.after or context.handles)
+    takes = is_follower and (follows_host(spec) or bool(list_inherited(spec.params)))
+    return takes or bool(context.done_runners)
 
 
 def hand_over(reader: PeriodReader, run: Execution, job: Job) -> Execution:
@@ -80,17 +83,17 @@ def hand_over(reader: PeriodReader, run: Execution, job: Job) -> Execution:
         return _fail(run, str(error), reader.now)
     inherited = {name: value for name, value in taken.items() if value is not None} or None
     before = next((other.inherited for other in offers.earlier if other.inherited), inherited)
-    is_other_work = before != inherited
-    if is_other_work and context.done_runners and spec.delivery is DeliveryMode.AT_MOST_ONCE:
+    done = _find_done_runners(reader, run, job) if before == inherited else ()
+    if done != context.done_runners and refuses_repeats(job):
         cause = (
-            f"it inherits other values than those with which {context.done_runners[0]} has "
-            "succeeded, and must never repeat a call; to run it on all hosts, retry with --repeat"
+            f"the success on {context.done_runners[0]} was for other work, and the job "
+            "must never repeat a call; to run it on all hosts, retry with --repeat"
         )
         refused = replace(run, context=update_context(context, inherited=inherited))
         return _fail(refused, cause, reader.now)
     bound = update_context(
         context,
-        done_runners=() if is_other_work else context.done_runners,
+        done_runners=done,
         params=given or None,
         offers=tuple(offer for offer in offers.made if offer.values or offer.runners),
         inherited=inherited,
@@ -99,8 +102,20 @@ def hand_over(reader: PeriodReader, run: Execution, job: Job) -> Execution:
     return replace(run, context=bound)
 
 
+def _load_period(reader: PeriodReader, run: Execution, job: Job) -> Period:
+    key = reader.find_periods_of(job, [run])[run.id]
+    return reader.load_periods(job, [key])[key]
+
+
+def _find_done_runners(reader: PeriodReader, run: Execution, job: Job) -> tuple[str, ...]:
+    """Return the hosts that a rerun was to leave out, unless they have changed while it waited."""
+    planned = (run.context or NO_CONTEXT).done_runners
+    is_outdated = planned and set(planned) & set(_load_period(reader, run, job).repeated_runners)
+    return () if is_outdated else planned
+
+
 def _read_parents(reader: PeriodReader, run: Execution, job: Job) -> _Offers:
-    (period,) = reader.load_periods(job, reader.find_periods_of(job, [run]).values()).values()
+    period = _load_period(reader, run, job)
     earlier = [other.context for other in period.runs if other.context and other.id != run.id]
     kept = {offer.parent_id: offer for context in earlier[::-1] for offer in context.offers}
     made: list[Offer] = []

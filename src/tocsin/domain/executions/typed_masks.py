@@ -7,9 +7,11 @@ a guess, and a wrong guess must not change a result.
 from msgspec.structs import replace
 
 from tocsin.domain.executions.model import OUTPUTS, Attempt
+from tocsin.domain.secrets.credential_patterns import may_contain_credentials
 from tocsin.domain.secrets.typed_credentials import list_typed_credentials
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.base import Target
+from tocsin.domain.targets.http import EncodedBody, HttpTarget
 
 _SHORTEST = 8
 """A shorter value would also match ordinary text."""
@@ -22,12 +24,19 @@ _masks: dict[int, tuple[Target, Mask]] = {}
 
 def find_typed_mask(target: Target) -> Mask:
     """Return the mask for the credentials that were typed into a target."""
+    if isinstance(target, HttpTarget) and isinstance(target.body, EncodedBody):
+        # A large body is neither kept in the cache, nor decoded without a reason.
+        is_harmless = not may_contain_credentials(target.body.text)
+        return _build_mask(replace(target, body=None) if is_harmless else target)
     if (cached := _masks.get(id(target))) is None:
         if len(_masks) >= _MAX_CACHED:
             _masks.clear()
-        values = [own for own in list_typed_credentials(target.to_json()) if len(own) >= _SHORTEST]
-        cached = _masks[id(target)] = target, Mask(values)
+        cached = _masks[id(target)] = target, _build_mask(target)
     return cached[1]
+
+
+def _build_mask(target: Target) -> Mask:
+    return Mask([own for own in list_typed_credentials(target.to_json()) if len(own) >= _SHORTEST])
 
 
 def mask_attempt(attempt: Attempt, target: Target) -> Attempt:

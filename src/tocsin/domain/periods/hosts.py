@@ -15,7 +15,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Period
+from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.periods.tracking import select_entries
 from tocsin.domain.runners.progress import has_started
 from tocsin.domain.runners.rolling_runs import has_same_work, has_stopped_halfway, is_rolling_run
@@ -33,7 +33,9 @@ def add_hosts(
     if not (isinstance(target, CommandTarget) and target.all_runners):
         return periods
     begun = [period for period in periods.values() if period.runs or period.done_singly]
-    is_wanted = target.at_once is not None and any(period.is_undone for period in begun)
+    is_wanted = target.at_once is not None and any(
+        own.state is not PeriodState.DONE for own in begun
+    )
     newest = reader.list_newest_calls(job) if is_wanted else ()
     return {**periods, **{period.key: _judge(job, period, newest) for period in begun}}
 
@@ -49,7 +51,7 @@ def _judge(job: Job, period: Period, newest: Sequence[Execution]) -> Period:
         run.finished_at or 0
         for run in later
         if run.state is State.SUCCEEDED
-        and not run.is_narrowed
+        and run.logical_time > period.key.time  # The repair of an older deploy replaces nothing.
         and _given_values(job, run) != _given_values(job, runs[0])
     )
     return replace(
@@ -81,7 +83,8 @@ def _find_later_rolls(
     if (last := next((run for run in runs if run.first_started_attempt), None)) is None:
         return
     values = _given_values(job, last), _inherited_values(last)
-    for run in newest:
+    own = {run.id for run in runs}
+    for run in (run for run in newest if run.id not in own):
         is_later = run.finished_at is None or run.finished_at > (last.finished_at or 0)
         has_begun = run.state is State.SUCCEEDED or run.first_started_attempt or run.deferred
         if is_later and has_begun and (_given_values(job, run), _inherited_values(run)) != values:

@@ -4,7 +4,14 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.deferred.attempts import DeferredRun, Phase, WorkerResult, finish, update_attempt
+from tocsin.domain.deferred.attempts import (
+    DeferredRun,
+    Phase,
+    WorkerResult,
+    describe_drained,
+    finish,
+    update_attempt,
+)
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.defaults import SAME_RUNNER
@@ -85,7 +92,9 @@ def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) 
         selected = [runner for runner in registered if runner.is_selected_by(target)]
         absent = [runner for runner in selected if command_runs.is_wanted_on(run, runner.name)]
         if _is_done_on_the_rest(run, [runner.name for runner in selected if not runner.drained]):
-            result = WorkerResult(finished_at=run.attempt.started_at, details={"warning": _NOT_RUN})
+            drained = [runner.name for runner in absent]
+            warning = f"{_NOT_RUN}; it {describe_drained(drained)}" if drained else _NOT_RUN
+            result = WorkerResult(finished_at=run.attempt.started_at, details={"warning": warning})
             return finish(run, result, now)
         if (bound := command_runs.list_bound_runners(run)) and not absent:
             why = "without the job's labels" if bound[0] in known else "removed"

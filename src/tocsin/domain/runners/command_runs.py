@@ -19,6 +19,7 @@ from tocsin.domain.executions.model import ErrorKind, Reason
 from tocsin.domain.executions.output import OutputShare
 from tocsin.domain.executions.output_keywords import check_output
 from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.typed_masks import find_typed_mask
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.runners import rolling_runs
 from tocsin.domain.runners.command_results import combine_results, not_started_result
@@ -157,7 +158,8 @@ def assign_to_runner(
             run = update_attempt(run, drained=tuple(drained))
     # The job may have been edited while the attempt waited.
     secrets = dict.fromkeys((*run.attempt.secrets, *(secret for _, secret in target.secret_refs())))
-    run = update_attempt(run, secrets=tuple(secrets))
+    typed = sorted({*run.attempt.typed, *find_typed_mask(target).values})
+    run = update_attempt(run, secrets=tuple(secrets), typed=tuple(typed))
     if run.attempt.is_rolling:
         progress = replace(progress, turn=runners[name].turn, turn_at=now)
     runners[name] = replace(progress, exit_codes=target.exit_codes)
@@ -326,6 +328,7 @@ def _shares_json(runners: Mapping[str, RunnerProgress]) -> dict[str, Any]:
 
 def _conclude(run: DeferredRun, runners: Mapping[str, RunnerProgress], now: Millis) -> DeferredRun:
     """End an attempt whose runners all have a result."""
+    run = update_attempt(run, typed=())
     unreached = [progress for progress in runners.values() if progress.not_reached]
     results = {
         name: progress.result

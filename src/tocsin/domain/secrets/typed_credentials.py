@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 _ENDS_AS_CREDENTIAL = re.compile(rf"{UNAMBIGUOUS}$", re.IGNORECASE)
 _PARAMETER = re.compile(r"(?<=[?&])([^=&?]+)=([^&]*)")
 _SCHEME = re.compile(r"^(?:Bearer|Basic|Token) ", re.IGNORECASE)
+_PATH_OR_DATE = re.compile(r"[~.]?/(?:[a-z/]+|[\w/]*[._-][\w./-]*)|\d{4}-\d\d-\d\d")
+"""A key in base64 can begin with a slash too, but has capitals and no punctuation."""
 _PROBE = "Pr0be4Cred3ntialValue"
 """Looks like a credential, to find out whether a place is masked."""
 
@@ -39,7 +41,14 @@ def list_typed_credentials(target: Mapping[str, Any]) -> set[str]:
     found = set(_list_hidden(target, mask_target(target)))
     found.update(_SCHEME.sub("", value) for value in tuple(found))
     found.update(map(unquote, tuple(found)))
-    return {value for value in found if "{{" not in value}
+    return {value for value in found if "{{" not in value and not _is_reference(value)}
+
+
+def _is_reference(value: str) -> bool:
+    """Whether a value is a path, date or plain address, as in ``TOKEN_FILE`` or ``TOKEN_URL``."""
+    if value.startswith(("http://", "https://")):
+        return _mask_url(redaction.masked_url(value)) == value
+    return _PATH_OR_DATE.fullmatch(value) is not None
 
 
 def _list_hidden(value: Any, masked: Any) -> Iterator[str]:

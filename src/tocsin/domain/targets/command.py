@@ -120,7 +120,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             # Without an exit status, the command has not started or was lost. The error says why.
             status = result or f"{key} {fingerprint(described.cause or '')}"
             key = program_failure_key(status, last_line)
-        reports = shares.values() or [attempt.details or {}]
+        reports = [*shares.values(), attempt.details or {}]
         warning = next((str(report["warning"]) for report in reports if "warning" in report), None)
         host = _format_hosts(shown)
         return replace(

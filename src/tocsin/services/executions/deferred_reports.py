@@ -109,8 +109,8 @@ class DeferredService:
         if secret is not None and run.attempt.encrypted_tokens:
             values += decrypt_tokens(run.attempt.encrypted_tokens, secret)
             cipher = report_cipher(secret)
-        typed = find_typed_mask(run.job.spec.target) if run.job else Mask(())
-        return ReportMasker(values, secret, cipher, typed)
+        typed = find_typed_mask(run.job.spec.target).values if run.job else ()
+        return ReportMasker(values, secret, cipher, Mask([*typed, *run.attempt.typed]))
 
 
 def unknown_run_error() -> NotFound:

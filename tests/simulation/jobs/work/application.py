@@ -73,6 +73,8 @@ class Application:
             self._end(record, call, Ending.TIMEOUT)
             raise
         endings = {200: Ending.OK, 502: Ending.BAD_GATEWAY}
+        if behaviour.seconds >= 25:  # A router reports its own timeout in this way.
+            endings |= dict.fromkeys((502, 503), Ending.TIMEOUT)
         self._end(record, call, endings.get(behaviour.status, Ending.FAILED))
         return behaviour.status, None
 
