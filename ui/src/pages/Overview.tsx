@@ -53,7 +53,7 @@ export default function Overview() {
       .map((check) => check.detail),
     headline: summary?.headline,
     failure: failure ? messageOf(failure) : undefined,
-    lapsedNodes: cluster.data?.totals.leases.lapsed,
+    lapsedNodes: limited ? 0 : cluster.data?.totals.leases.lapsed,
     replication,
   });
   const counts = summary && { job: summary.jobs, monitor: summary.monitors };
