@@ -70,6 +70,12 @@ PIPED_AGAIN = PIPED | {"imported_target": "2"}
         "the same URL is the same work": (BY_HAND, FILE, {"url": BILLING, "method": "GET"}, True),
         "a file may edit its own line": (FILE, FILE, {"url": NEWS}, True),
         "a second pipe may be another file": (PIPED, PIPED_AGAIN, {"url": NEWS}, False),
+        "or for another tenant": (
+            PIPED,
+            PIPED_AGAIN,
+            {"url": BILLING, "headers": {"X": "b"}},
+            False,
+        ),
         "it may update the same work": (PIPED, PIPED_AGAIN, {"url": BILLING}, True),
         "the output of a piped import may be edited": (PIPED, PIPED, {"url": NEWS}, True),
         "the page asks before a paste replaces a paste": (PASTE, PASTE, {"url": NEWS}, True),

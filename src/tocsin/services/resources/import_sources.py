@@ -1,11 +1,18 @@
 """Keeps one imported file from replacing the resources of another, or a job with other work."""
 
 from collections.abc import Sequence
+from operator import ne
 from typing import Any
 
 from tocsin.domain.errors import Conflict
 from tocsin.domain.jobs.model import asks_same_work
-from tocsin.domain.resources.import_source import PASTED, PIPE, is_same_import, read_source
+from tocsin.domain.resources.import_source import (
+    PASTED,
+    PIPE,
+    TARGET_KEY,
+    is_same_import,
+    read_source,
+)
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Resource, Step, StepAction
@@ -56,7 +63,11 @@ def _replaces_other_work(step: Step[Any]) -> bool:
     if step.before is None or step.after is None:
         return False
     old, new = step.before.stored.spec, step.after.stored.spec
-    return not (asks_same_work(old, new) or is_same_import(old.metadata, new.metadata))
+    # Two files may call one URL for two tenants, which only a header tells apart.
+    headers = (dict(getattr(spec.target, "headers", ())) for spec in (old, new))
+    is_other_tenant = TARGET_KEY in old.metadata and ne(*headers)
+    is_other_work = is_other_tenant or not asks_same_work(old, new)
+    return is_other_work and not is_same_import(old.metadata, new.metadata)
 
 
 async def _check_credentials(
