@@ -180,9 +180,11 @@ async def test_reports_equal_a_recount_of_the_raw_history(store: Store) -> None:
         await desk.wait(HOUR)
         await story.remember()
         await world.maintain()
-        assert len(await world.sql("SELECT id FROM executions")) == len(story.held) + len(
-            await world.sql("SELECT id FROM executions WHERE state = 'pending'")
+        kept = await world.sql(  # The list of undone work keeps the runs of its entries.
+            "SELECT id FROM executions WHERE state = 'pending' "
+            "OR (job_id, fire_time) IN (SELECT job_id, fire_time FROM undone_periods)"
         )
+        assert len(await world.sql("SELECT id FROM executions")) == len(story.held) + len(kept)
         assert await world.sql("SELECT id FROM reliability_journal") == []
         assert await world.sql("SELECT id FROM reliability_incidents")
         assert await world.sql("SELECT id FROM jobs WHERE name = 'sync-1'") == []
