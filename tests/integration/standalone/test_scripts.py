@@ -402,7 +402,7 @@ def test_the_line_at_which_bash_stops_is_reported_and_changes_no_output(
 @pytest.mark.parametrize("keeps", [True, False])
 def test_a_script_can_keep_its_background_processes(host, node, keeps):
     fields = {"env": {"HOST_FOLDER": str(host.folder)}, "keep_background": keeps}
-    run = node.offer(BASH + "nohup sleep 600 >/dev/null 2>&1 &", shell="/bin/sh", **fields)
+    run = node.offer(BASH + "nohup sleep 600 &", shell="/bin/sh", **fields)
     assert ("add `wait`" in run.wait().get("error", "")) != keeps
     assert len(host.sleepers()) == keeps
 
