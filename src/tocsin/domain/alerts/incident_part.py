@@ -27,9 +27,11 @@ def limit_to_subjects(state: IncidentState, visible: Sequence[Subject]) -> Incid
     if down:
         return part
     last = max(visible, key=lambda subject: subject.recovered_at or 0)
+    if last.set_aside and state.closed_at == last.recovered_at:
+        return part  # A subject does not record why it was set aside, but the incident does.
     closed_at = max(part.opened_at, last.recovered_at or 0)
     closed = close_incident(part, Closing.RECOVERED, closed_at, by=last.marked_by)
-    return replace(closed, dismissal=_find_dismissal(state, last))
+    return replace(closed, dismissal=_find_dismissal(last))
 
 
 def find_opening(state: IncidentState, visible: Sequence[Subject]) -> Millis:
@@ -37,14 +39,11 @@ def find_opening(state: IncidentState, visible: Sequence[Subject]) -> Millis:
     return max(state.opened_at, min(subject.since for subject in visible))
 
 
-def _find_dismissal(state: IncidentState, last: Subject) -> Closing | None:
+def _find_dismissal(last: Subject) -> Closing | None:
     """Return what has ended a subject's problem, if that was no recovery."""
     if not last.set_aside:
         return None
-    if last.is_superseded:
-        return Closing.SUPERSEDED
-    # A subject does not record why it was set aside, but the incident that closed with it does.
-    return state.closing_reason if state.closed_at == last.recovered_at else Closing.PAUSED
+    return Closing.SUPERSEDED if last.is_superseded else Closing.PAUSED
 
 
 def _measure_healthy_time(subjects: Sequence[Subject]) -> Millis:
