@@ -4,12 +4,14 @@ Whoever runs a failing job has usually just mended it, and wants its work done o
 therefore stands for the waiting run, and any trigger brings the retry forward.
 """
 
+from collections.abc import Collection
+
 from msgspec.structs import replace
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.model import JobSpec
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec
 
 MAX_EARLY_RETRIES = 20
 """How often requests can start one run's retry early, so that a flood of them makes few calls."""
@@ -30,10 +32,15 @@ def is_plain_trigger(run: Execution) -> bool:
     return run.trigger is TriggerKind.MANUAL and bool(context.extra) and not context.runners
 
 
-def takes_plain_trigger(run: Execution, now: Millis) -> bool:
-    """Whether a run waits for a retry that does the work which a plain trigger asks for."""
+def takes_plain_trigger(run: Execution, spec: JobSpec, lost: Collection[str], now: Millis) -> bool:
+    """Whether a run waits for a retry that does the work which a plain trigger asks for.
+
+    So does one that a ``lost`` node has claimed, because its rescue makes that attempt again.
+    """
+    is_rescued = run.owner in lost and spec.delivery is not DeliveryMode.AT_MOST_ONCE
+    is_waiting = waits_for_retry(run, now) or (is_rescued and not run.cancelling)
     does_usual_work = run.trigger is TriggerKind.SCHEDULE or is_plain_trigger(run)
-    return does_usual_work and waits_for_retry(run, now)
+    return does_usual_work and is_waiting
 
 
 def keeps_delays(spec: JobSpec) -> bool:

@@ -19,6 +19,11 @@ def test_no_work_is_lost_or_done_twice_on_sqlite(seed):
     check(seed, "sqlite")
 
 
+@pytest.mark.slow
+def test_a_trigger_after_a_crash_takes_the_retry_that_the_dead_node_had_claimed():
+    check(166, "sqlite")
+
+
 @pytest.mark.parametrize("seed", seeds(20, first=200, one_in=20))
 @pytest.mark.parametrize("store", ["postgres"])
 def test_no_work_is_lost_or_done_twice_on(store, seed):

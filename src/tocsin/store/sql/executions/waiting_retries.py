@@ -1,6 +1,8 @@
 """Finding the run of a job that waits for its retry, and starting that retry early."""
 
-from sqlalchemy import Connection, and_, update
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, and_, select, update
 
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.executions.run_context import context_to_text
@@ -13,6 +15,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import load_oldest_attempted
+from tocsin.store.sql.nodes.tables import nodes
 
 _AHEAD_OF_QUEUE = 5
 """Among how many of a job's oldest unfinished runs the one is sought that its queue waits for."""
@@ -25,7 +28,16 @@ def find_run_for_trigger(conn: Connection, job: Job, now: Millis) -> Execution |
     """Return the newest run that waits for a retry, and that a plain trigger stands for."""
     overlaps = job.spec.execution_overlap is Overlap.ALLOW
     runs = load_oldest_attempted(conn, job.id, _SIDE_BY_SIDE if overlaps else _AHEAD_OF_QUEUE)
-    return next((run for run in reversed(runs) if takes_plain_trigger(run, now)), None)
+    lost = _find_lost_owners(conn, runs, now)
+    retried = (run for run in reversed(runs) if takes_plain_trigger(run, job.spec, lost, now))
+    return next(retried, None)
+
+
+def _find_lost_owners(conn: Connection, runs: Sequence[Execution], now: Millis) -> set[str]:
+    if not (owners := {run.owner for run in runs if run.owner}):
+        return owners
+    leased = select(nodes.c.incarnation).where(nodes.c.lease_until > now)
+    return owners.difference(conn.scalars(leased))
 
 
 def start_retry_ahead_of_trigger(conn: Connection, job: Job, now: Millis) -> list[Execution]:
