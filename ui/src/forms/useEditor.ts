@@ -82,6 +82,8 @@ export function useEditor<F, Out extends Identified>(
   const [state, setState] = useState(() => initialState(options, loaded, readDraft(draftKey)));
   const [problem, setProblem] = useState<{ title: string; error: unknown } | null>(null);
   const [saving, setSaving] = useState(false);
+  // A second click can come before the next render.
+  const isSaving = useRef(false);
   const latest = useRef(loaded);
   const requestKey = useRef(randomUuid());
 
@@ -145,7 +147,8 @@ export function useEditor<F, Out extends Identified>(
 
   /** Resolves to whether it was saved; a failure is shown in the form. */
   async function save(resolution?: Resolution): Promise<boolean> {
-    if (saving) return false;
+    if (isSaving.current) return false;
+    isSaving.current = true;
     setSaving(true);
     setProblem(null);
     try {
@@ -168,6 +171,7 @@ export function useEditor<F, Out extends Identified>(
       setProblem({ title: "Not saved", error });
       return false;
     } finally {
+      isSaving.current = false;
       setSaving(false);
     }
   }
