@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _ENDS_AS_CREDENTIAL = re.compile(rf"{UNAMBIGUOUS}$", re.IGNORECASE)
 _PARAMETER = re.compile(r"(?<=[?&])([^=&?]+)=([^&]*)")
 _SCHEME = re.compile(r"^(?:Bearer|Basic|Token) ", re.IGNORECASE)
-_PATH_OR_DATE = re.compile(r"[~.]?/(?:[a-z/]+|[\w/]*[._-][\w./-]*)|\d{4}-\d\d-\d\d")
+_PATH_OR_DATE = re.compile(r"\A(?:[~.]?/(?:[a-z/]++|[A-Za-z0-9/]*+[._-][\w./-]*+)|\d{4}-\d\d-\d\d)")
 """A key in base64 can begin with a slash too, but has capitals and no punctuation."""
 _PROBE = "Pr0be4Cred3ntialValue"
 """Looks like a credential, to find out whether a place is masked."""
