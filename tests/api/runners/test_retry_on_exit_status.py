@@ -7,6 +7,7 @@ from tests.api.runners.commands import lab, quick
 __all__ = ["lab", "quick"]
 
 FAILED = {"exit_code": 3}
+DATE = {"fire_time": "2026-01-01"}
 TIMED_OUT = {"exit_code": 0, "stopped": "timeout"}
 
 
@@ -34,3 +35,15 @@ async def test_a_command_that_timed_out_is_repeated_only_if_asked(quick, on, rep
     for runner, report in zip(runners, reports, strict=True):
         await runner.send(await runner.start(), "result", **report)
     assert (await quick.outcome(execution))[0] == state
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["the first host", "the last host"])
+async def test_a_timeout_needs_a_check_although_another_host_has_not_started(quick, order):
+    runners = [await quick.runner(f"db-{number}") for number in range(2)]
+    await quick.job({"all_runners": True}, delivery="at_most_once", track="every")
+    await quick.api.ask("POST", "/api/v1/jobs/export/trigger", status=202, json=DATE)
+    await quick.fire()
+    for runner, report in zip(runners, [TIMED_OUT, {"error": "not allowed"}][::order], strict=True):
+        await runner.send(await runner.start(), "result", **report)
+    (entry,) = (await quick.api.get("/api/v1/undone"))["items"]
+    assert entry["period"]["status"] == "check"

@@ -93,17 +93,7 @@ def combine_results(results: Mapping[str, WorkerResult], not_reached: int) -> Wo
     numbers = combine_readings(result.details for result in results.values())
     if not failed:
         return WorkerResult(details=numbers)
-    # A retry repeats every failed share, so one that may have done its work must prevent it.
-    # A timeout ranks below an exit, so that both must be in `retry.on` if the hosts have both.
-    rank = {
-        ErrorKind.EXPECT: 2,
-        ErrorKind.RUNNER_LOST: 1,
-        ErrorKind.TIMEOUT: -1,
-        ErrorKind.CANCELLED: -2,
-    }
-    worst = max(
-        failed.values(), key=lambda result: rank.get(result.error_kind or ErrorKind.EXIT, 0)
-    )
+    worst = max(failed.values(), key=_rank_failure)
     named = "; ".join(f"{k}: {v.error}" for k, v in list(failed.items())[:_NAMED_FAILURES])
     error = f"failed on {len(failed)} of {len(results) + not_reached} runners ({named})"
     if not_reached:
@@ -114,7 +104,7 @@ def combine_results(results: Mapping[str, WorkerResult], not_reached: int) -> Wo
         result.error_kind is ErrorKind.TIMEOUT and result.retry is False
         for result in failed.values()
     ):
-        retry = False  # `exit` would otherwise repeat the share that timed out.
+        retry = False  # A lost host's retry would otherwise repeat the one that timed out.
     return WorkerResult(
         error_kind=worst.error_kind,
         error=error,
@@ -122,6 +112,17 @@ def combine_results(results: Mapping[str, WorkerResult], not_reached: int) -> Wo
         started=started,
         details=numbers,
     )
+
+
+def _rank_failure(result: WorkerResult) -> int:
+    """Rank a host's failure. A retry repeats each, so one that may have done its work comes first.
+
+    A timeout that the job retries comes after the others, so that these must be retried too.
+    """
+    if result.error_kind is ErrorKind.TIMEOUT:
+        return -1 if result.retry else 1
+    ranks = {ErrorKind.EXPECT: 3, ErrorKind.RUNNER_LOST: 2, ErrorKind.CANCELLED: -2}
+    return ranks.get(result.error_kind or ErrorKind.EXIT, 0)
 
 
 def not_started_result(error: str) -> WorkerResult:
