@@ -9,6 +9,8 @@ const BUTTONS = "button, [role=menuitem]";
 
 /** The changes that have no response yet, by what they ask for. */
 const pending = new Map<string, Promise<Response>>();
+/** Settles once the bodies of all changes so far have been read, and so compared with `pending`. */
+let compared: Promise<unknown> = Promise.resolve();
 /** The button of the last single click, and whether a change was sent since. */
 let click: { button: Element | null; hasActed: boolean } = { button: null, hasActed: false };
 
@@ -17,15 +19,18 @@ export async function fetchOnce(request: Request): Promise<Response> {
   if (request.method === "GET" || /:preview\b/.test(request.url)) return earlyFetch(request);
   click.hasActed = true;
   const { method, url, headers, signal } = request;
-  const body = (await request.clone().text()) || null;
+  const text = request.clone().text();
+  compared = Promise.allSettled([compared, text]).then(() => null);
+  const body = (await text) || null;
   const key = [method, url, headers.get("Tocsin-Namespace"), body].join();
   signal.throwIfAborted();
   let response = pending.get(key);
   if (!response) {
     // Whoever stops waiting must not take the response from the others.
-    response = earlyFetch(new Request(request, { body, signal: null })).finally(() =>
-      pending.delete(key),
-    );
+    response = earlyFetch(new Request(request, { body, signal: null })).finally(async () => {
+      await compared; // The response may come before the body of a second click has been read.
+      pending.delete(key);
+    });
     pending.set(key, response);
   }
   return (await response).clone();
