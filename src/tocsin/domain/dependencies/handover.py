@@ -33,7 +33,7 @@ from tocsin.domain.jobs.parameters import Parameter, find_value_problem, list_in
 from tocsin.domain.periods.parents import (
     check_needs_of_date,
 )
-from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.reader import PeriodReader, load_period_of
 from tocsin.domain.periods.refusals import refuses_repeats
 from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.runners.model import Runner
@@ -102,20 +102,15 @@ def hand_over(reader: PeriodReader, run: Execution, job: Job) -> Execution:
     return replace(run, context=bound)
 
 
-def _load_period(reader: PeriodReader, run: Execution, job: Job) -> Period:
-    key = reader.find_periods_of(job, [run])[run.id]
-    return reader.load_periods(job, [key])[key]
-
-
 def _find_done_runners(reader: PeriodReader, run: Execution, job: Job) -> tuple[str, ...]:
     """Return the hosts that a rerun was to leave out, unless they have changed while it waited."""
     planned = (run.context or NO_CONTEXT).done_runners
-    is_outdated = planned and set(planned) & set(_load_period(reader, run, job).repeated_runners)
+    is_outdated = planned and set(planned) & set(load_period_of(reader, job, run).repeated_runners)
     return () if is_outdated else planned
 
 
 def _read_parents(reader: PeriodReader, run: Execution, job: Job) -> _Offers:
-    period = _load_period(reader, run, job)
+    period = load_period_of(reader, job, run)
     earlier = [other.context for other in period.runs if other.context and other.id != run.id]
     kept = {offer.parent_id: offer for context in earlier[::-1] for offer in context.offers}
     made: list[Offer] = []

@@ -20,7 +20,7 @@ from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.descriptions import describe_period, format_period
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import check_needs_of_period, is_stuck
-from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.reader import PeriodReader, load_period_of
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 
 _HELD = frozenset({Wait.PAUSED, Wait.RESTORE})
@@ -221,7 +221,5 @@ def _read_handler(reader: PeriodReader, step: Step) -> Iterator[Step]:
     if run.live:
         yield Step(handler, Status.IN_PROGRESS, run, handles=step.job)
         return
-    (period,) = reader.load_periods(
-        handler, reader.find_periods_of(handler, [run]).values()
-    ).values()
+    period = load_period_of(reader, handler, run)
     yield _end(handler, period, None)._replace(handles=step.job)

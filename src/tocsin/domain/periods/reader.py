@@ -181,3 +181,9 @@ class PeriodReader(Protocol):
 
     def deadlines_apply(self) -> bool:
         """Whether deadlines may expire: not just after an outage, while results may be delayed."""
+
+
+def load_period_of(reader: PeriodReader, job: Job, run: Execution) -> Period:
+    """Return the period of one of a job's stored executions."""
+    key = reader.find_periods_of(job, [run])[run.id]
+    return reader.load_periods(job, [key])[key]
