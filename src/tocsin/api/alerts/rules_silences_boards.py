@@ -28,12 +28,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def render_rules(documents: Sequence[Document]) -> list[dict[str, Any]]:
         if not documents:
             return []
-        rules, namespace = context.services.rules, documents[0].namespace
-        errors = await rules.find_errors(namespace)
-        effects = await rules.find_effects(namespace, documents)
+        effects = await context.services.rules.find_effects(documents[0].namespace, documents)
         return [
             document_json(rule)
-            | {"error": errors.get(rule.name)}
             | effects[rule.name]._asdict()
             | {name: rule.data.get(name) for name in ("skipped_percent", "failed_percent")}
             for rule in documents

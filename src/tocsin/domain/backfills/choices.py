@@ -21,32 +21,27 @@ class Choice(NamedTuple):
     """False for an unlisted period that no run may be needed for. See ``is_latest_missing``."""
 
 
-def list_choices(reader: PeriodReader, chain: Sequence[Job]) -> list[Choice]:
-    """Offer each job's entries and latest period, and preselect the work that is not done."""
-    choices = []
+def list_choices(reader: PeriodReader, chain: Sequence[Job]) -> tuple[list[Choice], list[Entry]]:
+    """Offer each job's entries and latest period, and preselect the work that is not done.
+
+    Also returns those that a run is trying again: entries, and failing latest periods.
+    """
+    choices, under_way = [], []
     for job in chain:
         listed, latest = set(reader.list_entries(job)), find_latest_period(reader, job)
         keys = listed | {latest.key} if latest else listed
         for period in reader.load_periods(job, sorted(keys)).values():
+            is_listed = period.key in listed
             if period.is_undone or lacks_parent(reader, job, period):
-                is_listed = period.key in listed
                 is_missing = is_listed or is_latest_missing(reader, job, period)
                 is_certain = period.status is not Status.CHECK
                 is_wanted = is_missing and is_certain and not is_being_replaced(reader, job, period)
                 choices.append(Choice(Entry(job, period), is_listed, is_wanted, is_missing))
-    return choices
-
-
-def list_under_way(reader: PeriodReader, chain: Sequence[Job]) -> list[Entry]:
-    """Return the missing work that a run is trying again: entries, and failing latest periods."""
-    found: list[Entry] = []
-    for job in chain:
-        listed, latest = set(reader.list_entries(job)), find_latest_period(reader, job)
-        is_failing = latest is not None and any(run.attempts for run in latest.runs)
-        keys = listed | {latest.key} if latest and is_failing else listed
-        periods = reader.load_periods(job, sorted(keys)).values()
-        found += (Entry(job, own) for own in periods if own.reason is Cause.RUNNING)
-    return found
+            elif period.reason is Cause.RUNNING and (
+                is_listed or any(run.attempts for run in period.runs)
+            ):
+                under_way.append(Entry(job, period))
+    return choices, under_way
 
 
 def offer_ancestors(

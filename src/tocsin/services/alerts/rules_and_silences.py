@@ -50,6 +50,8 @@ _NEVER_APPLIES = "never applies, because the earlier rule {!r} matches all that 
 class RuleEffect(NamedTuple):
     """What a rule does with the present channels and the rules before it."""
 
+    error: str | None
+    """Why it does not do what it says at all."""
     notifies: tuple[str, ...]
     escalates_to: tuple[str, ...]
     notes: list[str]
@@ -63,7 +65,7 @@ class RuleService(DocumentService):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        effects = set(RuleEffect._fields)
+        effects = set(RuleEffect._fields) - READ_ONLY
         if isinstance(data, dict) and effects <= data.keys():  # It sends back what it has read.
             data = {key: value for key, value in data.items() if key not in effects}
         fields = validate_input(RuleIn, data, READ_ONLY | effects)
@@ -140,19 +142,6 @@ class RuleService(DocumentService):
             and any(name in names for name in scope_from_json(when).names)
         ]
 
-    async def find_errors(self, namespace: str) -> dict[str, str]:
-        """Return, by name, why rules do not do what they say."""
-        rules = await self._store.list_documents(namespace, self.kind)
-        channels = await self._store.index_documents(namespace, DocumentKind.CHANNEL)
-        errors = {
-            rule.name: f"the channel {used.name!r} no longer exists"
-            for rule in rules
-            for used in self.references(rule)
-            if (namespace, used.name) not in channels
-        }
-        hidden = await _find_hidden(rules)
-        return errors | {name: f"it {_NEVER_APPLIES.format(hidden[name])}" for name in hidden}
-
     async def find_effects(
         self, namespace: str, documents: Sequence[Document]
     ) -> dict[str, RuleEffect]:
@@ -165,12 +154,18 @@ class RuleService(DocumentService):
         )
         policy = AlertPolicy(channels=channels)
         rules = await self._store.list_documents(namespace, self.kind)
-        wanted = {document.name for document in documents} - (await _find_hidden(rules)).keys()
+        hiding, existing = await _find_hidden(rules), {channel.name for channel in channels}
+        wanted = {document.name for document in documents} - hiding.keys()
         parts, effects = await _describe_hidden_parts(rules, wanted), {}
         async for document in cooperatively(documents):
             rule = rule_from_json(document.name, document.data)
             hidden = (f"it {part}" for part in parts.get(rule.name, ()))
+            gone = [used.name for used in self.references(document) if used.name not in existing]
+            error = f"the channel {gone[-1]!r} no longer exists" if gone else None
+            if earlier := hiding.get(rule.name):
+                error = f"it {_NEVER_APPLIES.format(earlier)}"
             effects[rule.name] = RuleEffect(
+                error=error,
                 notifies=policy.resolve_channels(rule.channels),
                 escalates_to=policy.resolve_channels(rule.escalate_to),
                 notes=[*hidden, *describe_detours(rule, policy)],
