@@ -126,8 +126,8 @@ class OutageReporter:
             if not self._reported and (
                 lasted >= self._after or is_damaged or await self._is_lost()
             ):
-                error = f"{await self._diagnose_outage()}. {consequence}"
-                self._open_incidents(error, now - round(lasted * SECOND), now)
+                cause = await self._diagnose_outage()
+                self._open_incidents(cause, consequence, now - round(lasted * SECOND), now)
         elif monotonic - self._failed_at >= self._after / 4:
             # A database that works only for moments has not recovered.
             self._failing_since = None
@@ -151,8 +151,8 @@ class OutageReporter:
             return _CAUSES.get(type(error), f"{self._database} is unreachable")
         return "The database is too slow or rejects writes"
 
-    def _open_incidents(self, error: str, since: Millis, now: Millis) -> None:
-        why = " (disk full)" if error.startswith(DISK_FULL) else ""
+    def _open_incidents(self, cause: str, consequence: str, since: Millis, now: Millis) -> None:
+        why = " (disk full)" if cause == DISK_FULL else ""
         subject = Subject(
             kind=SubjectKind.MONITOR,
             id=f"tocsin:{self._node_name}",
@@ -161,8 +161,8 @@ class OutageReporter:
             trouble=AlertType.FAILED,
             since=since,
             last_at=now,
-            error=error,
-            hint=_HINTS.get(error.partition(". ")[0], _AFTER_FAILURE),
+            error=f"{cause}. {consequence}",
+            hint=_HINTS.get(cause, _AFTER_FAILURE),
         )
         self._alerts.open(subject, uuid4())
         self._reported = True

@@ -34,13 +34,17 @@ def sort_naturally(names: Iterable[str]) -> list[str]:
 
 def identify_target(target: Target) -> str:
     """Return a value that each edit of a target changes."""
-    return blake2b(json_text(target.to_json()).encode(), digest_size=8).hexdigest()
+    return _hash(target.to_json())
 
 
 def identify_work(target: CommandTarget) -> str:
     """Return a value that changes with what a command does on a host, and not with its limits."""
     work = [target.command, target.shell, target.args, sorted(target.env.items()), target.stdin]
-    return blake2b(json_text(work).encode(), digest_size=8).hexdigest()
+    return _hash(work)
+
+
+def _hash(value: object) -> str:
+    return blake2b(json_text(value).encode(), digest_size=8).hexdigest()
 
 
 def has_same_work(attempt: Attempt, target: Target) -> bool:

@@ -1,6 +1,5 @@
 """Running the period of a finished execution again, which every kind of retry ends in."""
 
-import dataclasses
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -122,7 +121,7 @@ class PeriodRetries(RunRequestService):
             raise not_final_error(run)
         run, started = waiting
         requested = self._report_waiting_retry(job, run, started)
-        return dataclasses.replace(requested, warnings=()) if started else requested
+        return replace(requested, warnings=()) if started else requested
 
     async def check_runners(self, names: Sequence[str], before: Execution, job: Job) -> None:
         """Raise ``InvalidInput`` unless the retry of a run can be given to these runners."""

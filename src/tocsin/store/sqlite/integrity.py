@@ -12,6 +12,9 @@ from tocsin.store.sqlite.statements import raw_connection
 
 _STEPS_PER_DEADLINE_CHECK = 1_000_000
 
+_QUICK_CHECK = "SELECT * FROM pragma_quick_check(?) LIMIT 1"
+_FULL_CHECK = "SELECT * FROM pragma_integrity_check(?) LIMIT 1"
+
 # The history comes last, so that all definitions are checked even if time runs out.
 _TABLES = """
     SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0
@@ -24,7 +27,7 @@ def find_damage(path: str, timeout: float, *, with_indexes: bool = False) -> str
 
     ``with_indexes`` also compares each index with its table, which takes much longer.
     """
-    check = "pragma_integrity_check" if with_indexes else "pragma_quick_check"
+    check = _FULL_CHECK if with_indexes else _QUICK_CHECK
     # In a thread, because older versions of SQLite cannot be interrupted within a table's pages.
     thread = ThreadPoolExecutor(1, "tocsin-integrity")
     try:
@@ -48,7 +51,7 @@ def _scan(path: str, check: str, deadline: float) -> str | None:
 
 def _check_table(driver: sqlite3.Connection, check: str, table: str) -> str:
     try:
-        ((result,),) = driver.execute(f"SELECT * FROM {check}(?) LIMIT 1", (table,))  # noqa: S608
+        ((result,),) = driver.execute(check, (table,))
     except sqlite3.Error as error:
         if error.sqlite_errorcode == sqlite3.SQLITE_INTERRUPT:
             raise TimeoutError from None
