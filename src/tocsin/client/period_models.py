@@ -205,6 +205,8 @@ class ChainStep:
     """Why it is not done, once it has ended."""
     handles: str | None
     """For a failure handler, the name of the job that has failed."""
+    result: str | None = None
+    """That of its run, once it has ended: ``succeeded``, ``failed`` or ``skipped``."""
 
 
 @dataclass(frozen=True, kw_only=True)

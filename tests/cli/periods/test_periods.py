@@ -95,7 +95,7 @@ def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
     )
 
     again = shell.run("jobs", "repair", "dump", "--wait", status=1)
-    assert "purge  0 of 1 period succeeded, 1 blocked by a parent" in again
+    assert "purge  0 of 1 period succeeded, 1 skipped for a parent" in again
     assert target.calls() == ["POST /dump"]
 
     target.on("POST", "/dump", {})

@@ -1,4 +1,4 @@
-"""Scheduled runs go first: a backfill uses the gaps that overlap policies and pools leave."""
+"""A backfill shares its job's queue with scheduled runs, and uses the gaps of replace and pools."""
 
 import asyncio
 from itertools import combinations
@@ -22,15 +22,16 @@ def overlapping(calls):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("overlap", sampled(["skip", "queue", "replace"], "skip"))
-def test_no_scheduled_run_is_late_or_overlaps(overlap):
+@pytest.mark.parametrize(("overlap", "delay"), [("skip", 11), ("queue", 11), ("replace", 0.1)])
+def test_a_scheduled_run_waits_for_at_most_one_run_and_overlaps_none(overlap, delay):
     async def story(site):
         await site.add_job(schedule=MINUTELY, overlap=overlap)
         site.duration = 11
         await site.backfill(PAST)
         assert (await site.finish())["succeeded"] == 12
+        await site.until(3.5 * MINUTE)
         assert len(scheduled(site)) >= 3
-        assert [one.delay for one in scheduled(site) if one.delay > 0.1] == []
+        assert [one.delay for one in scheduled(site) if one.delay > delay] == []
         assert overlapping(site.calls) == []
 
     simulate(story)
@@ -46,7 +47,7 @@ def test_no_scheduled_run_is_late_or_overlaps(overlap):
         "twice a run's duration just exceeds the gap": ({"overlap": "queue"}, 21),
     },
 )
-def test_without_a_long_enough_gap_scheduled_runs_wait_for_one_run(fields, seconds):
+def test_a_busy_job_takes_turns_with_its_backfill(fields, seconds):
     async def story(site):
         await site.add_job(schedule=MINUTELY, timeout=55, **fields)
         site.duration = seconds
@@ -55,7 +56,7 @@ def test_without_a_long_enough_gap_scheduled_runs_wait_for_one_run(fields, secon
         assert (await site.finish(within=30 * MINUTE))["succeeded"] == 3
         minutes = [int(one.period[14:16]) for one in scheduled(site)]
         assert minutes == list(range(1, len(minutes) + 1))
-        assert max(one.delay for one in scheduled(site)) < seconds
+        assert max(one.delay for one in scheduled(site)) < 3 * seconds
         assert (overlapping(site.calls), await site.incidents()) == ([], [])
 
     simulate(story)
@@ -63,30 +64,22 @@ def test_without_a_long_enough_gap_scheduled_runs_wait_for_one_run(fields, secon
 
 TRACKED = {"track": "every"}
 REPORT = {"report": {"after": ["load"]}}
-PATIENT = {"report": {"after": ["load"], "wait": "5m"}}
-HASTY = {"report": {"after": ["load"], "wait": "40s"}}
 LONG_CHAIN = REPORT | {"send": {"after": ["report"]}}
-CROWD = {f"report-{number}": {"after": ["load"]} for number in range(50)} | HASTY
 
 
 @pytest.mark.slow
 @table(
     ("fields", "later", "seconds", "succeeded"),
     {
-        "a child outlasts a short delay": (TRACKED, REPORT, 35, 2),
-        "a child would give up after a long one": (TRACKED, REPORT, 42, 0),
-        "any of very many children may be the one that gives up": (TRACKED, CROWD, 35, 0),
-        "a longer wait lets it outlast that too": (TRACKED, PATIENT, 42, 2),
-        "a shorter wait does not outlast a short one": (TRACKED, HASTY, 35, 0),
-        "a longer chain allows a gap that delays nothing": (TRACKED, LONG_CHAIN, 25, 2),
-        "a longer chain allows no delay": (TRACKED, LONG_CHAIN, 35, 0),
-        "a poll would skip a run after a long delay": ({}, {}, 42, 0),
-        "a stated skip allows a delay that skips nothing": ({"overlap": "skip"}, {}, 35, 2),
+        "a child outlasts the delay": (TRACKED, REPORT, 42, 2),
+        "so does a longer chain": (TRACKED, LONG_CHAIN, 35, 2),
+        "a poll queues behind the backfill instead of skipping": ({}, {}, 25, 2),
+        "so does a job that states skip": ({"overlap": "skip"}, {}, 25, 2),
         "replace allows a gap that delays nothing": ({"overlap": "replace"}, {}, 25, 2),
         "replace would cancel a run that delays another": ({"overlap": "replace"}, {}, 35, 0),
     },
 )
-def test_a_backfill_takes_no_gap_that_would_cost_a_run(fields, later, seconds, succeeded):
+def test_a_backfill_costs_no_scheduled_run(fields, later, seconds, succeeded):
     async def story(site):
         await site.add_job(schedule=MINUTELY, timeout=55, **fields)
         for name, own in later.items():
@@ -104,19 +97,30 @@ def test_a_backfill_takes_no_gap_that_would_cost_a_run(fields, later, seconds, s
 
 
 @pytest.mark.slow
-def test_a_backfill_without_any_gap_alerts_with_a_remedy_that_works():
+def test_a_backfill_that_replace_leaves_no_gap_alerts_and_says_why():
     async def story(site):
-        await site.add_job(schedule=MINUTELY, timeout=55)
-        site.duration, days = 45, {"from": "2027-01-11T00:00", "to": "2027-01-11T00:01"}
+        await site.add_job(schedule=MINUTELY, timeout=55, overlap="replace")
+        site.duration = 45
         await asyncio.sleep(2 * MINUTE)
-        await site.backfill(days)
+        await site.backfill({"from": "2027-01-11T00:00", "to": "2027-01-11T00:01"})
         await asyncio.sleep(21 * MINUTE)
         (problem,) = await site.problems()
-        assert "cancel it, pause the job and backfill then" in problem["remedy"]
-        await site.api("POST", "/jobs/load/backfills:cancel")
-        await site.api("POST", "/jobs/load/pause")
-        await site.backfill(days)
-        assert (await site.finish())["succeeded"] == 2
+        assert "a gap between scheduled runs, which would replace it" in problem["cause"]
+
+    simulate(story)
+
+
+@pytest.mark.slow
+def test_a_run_that_waits_in_a_long_queue_is_no_stall():
+    async def story(site):
+        await site.add_job(overlap="queue", timeout=200)
+        site.duration = 3 * MINUTE
+        for _ in range(10):
+            await site.api("POST", "/jobs/load/trigger")
+        await asyncio.sleep(1)
+        await site.backfill({"from": NOONS[0], "to": NOONS[0]})
+        assert (await site.finish(within=35 * MINUTE))["succeeded"] == 1
+        assert (site.periods()[10:], await site.incidents()) == (NOONS[:1], [])
 
     simulate(story)
 
@@ -135,9 +139,9 @@ def test_a_repair_of_a_job_that_is_busy_most_of_the_time_runs():
 
 
 @pytest.mark.slow
-def test_a_run_that_could_time_out_after_the_scheduled_time_does_not_start():
+def test_with_replace_a_run_that_could_time_out_after_the_scheduled_time_does_not_start():
     async def story(site):
-        await site.add_job(schedule={"cron": "2 * * * *"}, overlap="skip", timeout=100)
+        await site.add_job(schedule={"cron": "2 * * * *"}, overlap="replace", timeout=100)
         await asyncio.sleep(MINUTE)
         site.duration = lambda call: 90 if call.delay > MINUTE else 1
         await site.backfill({"from": "2027-01-11T00:00", "to": "2027-01-11T00:59"})

@@ -75,17 +75,15 @@ def run(story, store="sqlite"):
 @pytest.mark.parametrize("event", [restart, crash_in_a_run, slow_run, trigger])
 @pytest.mark.parametrize("children", [[PATIENT, PATIENT], [PATIENT | {"misfire": {"grace": "9m"}}]])
 @pytest.mark.parametrize("store", STORES)
-def test_a_chain_skips_the_same_times_without_an_alert(store, children, event):
+def test_a_chain_goes_on_with_the_next_success_without_an_alert(store, children, event):
     async def story(chain):
         await chain.save(*children)
         await event(chain)
         await chain.site.until(9.5 * MINUTE)
         assert await chain.list_alerts() == set()
-        done = {name: await chain.list_done(name) for name in chain.names}
         for name in chain.names[1:]:
-            assert "parent_skipped" in {run["reason"] for run in await chain.list_runs(name)}
-            assert set(done[name]) <= set(done["sync"])
-            assert done[name][-1] == "2027-01-12T00:09:00Z"
+            assert {run["state"] for run in await chain.list_runs(name)} <= {"succeeded", "skipped"}
+            assert (await chain.list_done(name))[-1] == "2027-01-12T00:09:00Z"
 
     run(story, store)
 
@@ -106,14 +104,12 @@ def test_a_slower_child_follows_the_next_success():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fields", [{"track": "every"}, {"misfire": {"policy": "all"}}])
-def test_a_tracked_child_lists_the_time_and_a_repair_does_it(fields):
+def test_a_tracked_child_does_the_time_after_the_next_success(fields):
     async def story(chain):
         await chain.save(fields)
         await trigger(chain)
-        await chain.site.until(START + 1.5 * MINUTE)
-        assert await chain.list_alerts() == {"undone/load"}
-        await chain.site.api("POST", "/jobs/load/repairs", {})
         await chain.site.until(START + 2.5 * MINUTE)
+        assert await chain.list_alerts() == set()
         assert len(chain.site.ledger["load"]) == 4
         assert (await chain.site.api("GET", "/undone"))["items"] == []
 
@@ -123,7 +119,7 @@ def test_a_tracked_child_lists_the_time_and_a_repair_does_it(fields):
 @pytest.mark.slow
 @pytest.mark.parametrize("event", [restart, trigger])
 @pytest.mark.parametrize("cron", ["30 * * * * *", "*/15 * * * * *"], ids=["offset", "faster"])
-def test_a_child_with_its_own_times_is_quiet_and_gets_no_extra_result(cron, event):
+def test_a_child_with_its_own_times_is_quiet_and_gives_up_none(cron, event):
     async def story(chain):
         schedule = {"cron": cron, "starts_at": "2027-01-12T00:01:00Z"}  # The parent's first run.
         await chain.save({"schedule": schedule, "overlap": "queue"})
@@ -131,30 +127,23 @@ def test_a_child_with_its_own_times_is_quiet_and_gets_no_extra_result(cron, even
         await chain.site.until(9 * MINUTE)
         assert await chain.list_alerts() == set()
         runs = await chain.list_runs("load")
-        assert "parent_skipped" in {run["reason"] for run in runs}
-        for run in runs:
-            assert run["state"] != "succeeded" or run["parents"][0]["fire_time"] <= run["fire_time"]
+        skips = {run["reason"] for run in runs if run["state"] == "skipped"}
+        assert skips <= {"misfire"}
 
     run(story)
 
 
 @pytest.mark.slow
-def test_a_child_that_keeps_skipping_is_missed_and_names_its_parent():
+def test_a_child_outlasts_a_poll_that_is_slow_but_within_its_timeout():
     async def story(chain):
-        rule = {"when": {"names": ["load"]}, "on": ["failed", "missed"], "channels": ["ops"]}
-        await chain.site.api("PUT", "/rules/load", rule)
         await chain.save({"schedule": {"cron": "30 1-59/2 * * * *"}})
         await chain.site.until(START - 5)
         chain.takes = 15 * MINUTE
         await chain.site.until(START + 5)
         chain.takes = 2
-        await chain.site.until(START + 13 * MINUTE)
-        (incident,) = await chain.site.open_incidents()
-        (subject,) = incident["subjects"]
-        assert (subject["name"], subject["trouble"]) == ("load", "missed")
-        assert subject["error"].endswith("waiting for sync")
         await chain.site.until(START + 19 * MINUTE)
-        assert chain.site.events() == ["opened", "closed"]
+        assert await chain.list_alerts() == set()
+        assert (await chain.list_done("load"))[-1] == "2027-01-12T00:19:30Z"
 
     run(story)
 
@@ -185,6 +174,6 @@ def test_a_skip_is_forgotten_if_the_parent_then_gets_another_schedule(cron, own)
         await chain.site.api("PATCH", "/jobs/sync", {"schedule": {"cron": cron}})
         await chain.site.until(START + 19 * MINUTE)
         assert await chain.list_alerts() == set()
-        assert len(chain.site.ledger["load"]) == (10 if own else 1)
+        assert len(chain.site.ledger["load"]) == (10 if own else 2)
 
     run(story)

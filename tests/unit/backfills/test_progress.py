@@ -201,7 +201,8 @@ def hourly(**fields):
         "another time may run beside it": ("allow", 5, "schedule", None),
         "the same time must not run twice at once": ("allow", 0, "schedule", "other_run"),
         "it waits for a backfill's run": ("allow", 5, "backfill", "other_run"),
-        "a job that forbids overlap makes it wait": ("skip", 5, "schedule", "other_run"),
+        "it joins the queue of a job that forbids overlap": ("skip", 5, "schedule", None),
+        "replace has no queue": ("replace", 5, "schedule", "other_run"),
     },
 )
 async def test_a_backfill_waits_for_any_run_that_it_must_not_overlap(overlap, hour, trigger, wait):
@@ -216,17 +217,16 @@ async def test_a_backfill_waits_for_any_run_that_it_must_not_overlap(overlap, ho
 @table(
     ("overlap", "takes", "gap", "wait"),
     {
-        "it lets the next run pass first, as a longer gap may follow": ("queue", 20, None, LATER),
-        "it has come too late for a long gap, and waits for the next": ("queue", 20, 60, LATER),
+        "a queue needs no gap": ("queue", 55, None, None),
+        "nor does skip, under which the next run queues behind it": ("skip", 55, None, None),
+        "it lets the next run pass first, as a longer gap may follow": ("replace", 20, None, LATER),
+        "it has come too late for a long gap, and waits for the next": ("replace", 20, 60, LATER),
         "it takes a gap that lacks only the safety margin": ("replace", 20, 30, None),
-        "it takes a long gap whose start a check could miss": ("queue", 15.005, 30.02, None),
-        "a queue bears any delay": ("queue", 55, 30, None),
-        "skip bears a delay that ends before the following run": ("skip", 45, 30, None),
-        "a longer delay would skip that run": ("skip", 46, 30, LATER),
+        "it takes a long gap whose start a check could miss": ("replace", 15.005, 30.02, None),
         "replace bears no delay, which would cancel the run": ("replace", 31, 30, LATER),
     },
 )
-async def test_a_run_delays_the_one_in_half_an_hour_only_if_it_must(overlap, takes, gap, wait):
+async def test_only_replace_waits_for_the_run_in_half_an_hour(overlap, takes, gap, wait):
     """``takes`` and ``gap`` are in minutes."""
     load, due = hourly(overlap=Overlap(overlap)), NOW + DAY + 30 * MINUTE
     began, estimate = gap and due - round(gap * MINUTE), round(2 * takes * MINUTE)

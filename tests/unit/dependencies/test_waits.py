@@ -8,6 +8,7 @@ from tests.support.tables import table
 from tests.unit.periods import facts
 from tocsin.domain.dependencies.standbys import hastens_miss, keep_timing
 from tocsin.domain.dependencies.waits import decide, find_wait_end
+from tocsin.domain.jobs.model import JobStatus, Track
 from tocsin.domain.monitors.deadlines import miss_deadline
 
 
@@ -61,6 +62,7 @@ def test_after_an_outage_a_standby_waits_as_its_monitor_says(fields, end):
 
 
 EACH_MINUTE, EACH_FIFTH = cron("* * * * *"), cron("*/5 * * * *")
+TRACKED = {"track": Track.EVERY}
 
 
 @table(
@@ -99,28 +101,31 @@ EACH_MINUTE, EACH_FIFTH = cron("* * * * *"), cron("*/5 * * * *")
         "a retry is for that very time": (EACH_MINUTE, "overlap", {"run": facts.retried}, "WAIT"),
     },
 )
-def test_a_frequent_child_follows_a_skip_and_waits_otherwise(parent, ending, child, outcome):
+def test_a_frequent_child_follows_a_tracked_parents_skip(parent, ending, child, outcome):
     own = facts.job(child.get("own", EACH_MINUTE), name="mail", **facts.AFTER_PAY)
-    reader = facts.Facts(own, facts.job(parent, facts.ran(ending)), now=facts.T + 2_000)
+    reader = facts.Facts(own, facts.job(parent, facts.ran(ending), **TRACKED), now=facts.T + 2_000)
     decision = decide(reader, child.get("run", facts.ran)("waiting", facts.T), reader.job)
     assert decision.outcome.name == outcome
     assert outcome == "WAIT" or decision.wait.blocked_at is None  # That would alert as late.
 
 
 @table(
-    ("parent", "own", "fields", "minutes"),
+    ("endings", "parent", "child", "outcome"),
     {
-        "by default the next run waits until the one after it": (EACH_MINUTE, EACH_MINUTE, {}, 2),
-        "a stated wait counts from the next run": (EACH_MINUTE, EACH_MINUTE, {"wait": HOUR}, 61),
-        "the wait counts from the run that needs a slower parent's next": (
-            EACH_FIFTH,
-            EACH_MINUTE,
-            {},
-            6,
-        ),
+        "the parent is running": (["running"], TRACKED, {}, "WAIT"),
+        "a stated wait holds": (["running"], TRACKED, {"wait": MINUTE}, "GIVE_UP"),
+        "a tracked parent has failed": (["failed", "running"], TRACKED, {}, "GIVE_UP"),
+        "a poll's next run has yet to start": (["failed"], {}, {}, "WAIT"),
+        "a poll's next run has yet to end": (["overlap", "overlap", "running"], {}, {}, "WAIT"),
+        "a stated wait holds for that too": (["failed"], {}, {"wait": MINUTE}, "GIVE_UP"),
+        "a poll's next run has failed too": (["failed", "failed", "running"], {}, {}, "GIVE_UP"),
+        "a paused poll has no next run": (["failed"], {"status": JobStatus.PAUSED}, {}, "GIVE_UP"),
     },
 )
-def test_after_a_skip_a_later_run_may_take_its_whole_wait(parent, own, fields, minutes):
-    child = facts.job(own, name="mail", **facts.AFTER_PAY, **fields)
-    reader = facts.Facts(child, facts.job(parent, facts.ran("overlap")), now=facts.T + 2_000)
-    assert decide(reader, facts.ran("waiting"), reader.job).wait.until == facts.T + minutes * MINUTE
+def test_after_its_deadline_a_run_waits_only_for_work_under_way(endings, parent, child, outcome):
+    runs = (facts.ran(ending, facts.T + count * MINUTE) for count, ending in enumerate(endings))
+    own, now = facts.job(EACH_MINUTE, name="mail", **facts.AFTER_PAY, **child), facts.T + 9 * MINUTE
+    reader = facts.Facts(own, facts.job(EACH_MINUTE, *runs, **parent), now=now)
+    decision = decide(reader, facts.ran("waiting"), reader.job)
+    assert decision.outcome.name == outcome
+    assert (decision.wait.until > now) == (outcome == "WAIT")  # Otherwise it alerts as missed.

@@ -54,7 +54,7 @@ purged          x . x . x . . . . . . x . . . . . x x . . . .
 expired         . x . . . x x x . . . . . . . . x x x . . . .
 lost            . . . . . x . . . . . . . . . . . . x . . . .
 upstream        . x . . . x x x . . . . . . . . . . x . . . .
-parent_skipped  . . . . . x . x . . . . . . . . x x x . . x x
+parent_skipped  . . x . . x . x . . . . . . . . x x x . . x x
 not_needed      x . . x x . . . x . . x . . . . . x x . . . .
 superseded      x . x . . . . . . . . x . . x . . x x . . . .
 restored        x . x . . . . . . . . . . . . . . x x . . . .

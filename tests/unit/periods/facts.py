@@ -251,6 +251,13 @@ class Facts(PeriodReader):
         page = found[-limit:]
         return KeyPage(set(page), page[0].time if len(page) == limit else first)
 
+    def find_next_runs(self, job, first, last):
+        groups = group_by_period(job.spec, self._records[job.id].runs)
+        found = sorted(key for key in groups if key.is_regular and first <= key.time <= last)
+        states = {key.time: {run.state for run in groups[key]} for key in found}
+        called = [time for time, own in states.items() if own != {State.SKIPPED}]
+        return {*called[:1], *[time for time in called if State.SUCCEEDED in states[time]][:1]}
+
     def load_marks(self, subject_id, first, last):
         marks = self._records[subject_id].marks
         return {key: mark for key, mark in marks.items() if first <= key.time <= last}

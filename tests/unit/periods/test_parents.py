@@ -204,14 +204,13 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
             NOW,
         ),
         "a tracked parent owes that very run": ([ran("succeeded", C)], EVERY, NOW, "BLOCKED", T),
-        "an earlier success does not count": ([ran("succeeded", T - 1)], LATEST, NOW, "AWAITED", T),
-        "an extra run does not count": ([triggered("succeeded")], LATEST, NOW, "AWAITED", T),
-        "a paused parent has no run to come": ([], LATEST | PAUSED, NOW, "BLOCKED", T),
+        "an earlier success does not count": ([ran("succeeded", T - 1)], LATEST, NOW, "PENDING", T),
+        "an extra run does not count": ([triggered("succeeded")], LATEST, NOW, "PENDING", T),
         "the child waits for a run that is due before its own next time": (
             [],
             LATEST,
             TOMORROW - HOUR - 1,
-            "AWAITED",
+            "PENDING",
             T,
         ),
         "it is blocked once no run is due before its own next time": (
@@ -221,7 +220,7 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
             "BLOCKED",
             T,
         ),
-        "a running call may succeed": ([ran("running", C)], LATEST, TOMORROW - HOUR, "AWAITED", T),
+        "a running call may succeed": ([ran("running", C)], LATEST, TOMORROW - HOUR, "PENDING", T),
         "a success just before the next time counts": (
             [ran("succeeded", TOMORROW - 1)],
             LATEST,
@@ -238,14 +237,14 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
         ),
     },
 )
-@pytest.mark.parametrize("skip", ["misfired", "overlap", "parent_skipped"])
-def test_a_success_before_the_childs_next_time_makes_up_for_a_skip(
+@pytest.mark.parametrize("skip", ["misfired", "overlap", "parent_skipped", "failed"])
+def test_a_success_before_the_childs_next_time_makes_up_for_an_untracked_time(
     skip, later, values, now, status, period
 ):
     parent = job(HOURLY, ran(skip), *later, **values)
     checked = check(parent, child=job(name="mail", **AFTER_PAY), time=T, now=now)
     assert (checked.status.name, checked.need.period) == (status, period)
-    assert checked.need.since == (T if status == "AWAITED" else None)
+    assert checked.need.since == (T if status == "PENDING" else None)
 
 
 def test_a_success_that_the_childs_next_run_needs_is_not_used_twice():
@@ -254,9 +253,17 @@ def test_a_success_that_the_childs_next_run_needs_is_not_used_twice():
     assert check(parent, child=child, time=T + 30 * MINUTE).status.name == "BLOCKED"
 
 
-def test_a_later_success_does_not_make_up_for_a_failure():
-    parent = job(HOURLY, ran("failed"), ran("succeeded", C), **LATEST)
-    assert check(parent, child=job(name="mail", **AFTER_PAY), time=T).status.name == "BLOCKED"
+@table(
+    ("later", "values"),
+    {
+        "the parent is paused": ([], PAUSED),
+        "its next run has failed too": ([ran("failed", C)], {}),
+    },
+)
+def test_a_blocked_child_is_still_woken_by_a_later_success(later, values):
+    parent = job(HOURLY, ran("failed"), *later, **LATEST, **values)
+    checked = check(parent, child=job(name="mail", **AFTER_PAY), time=T)
+    assert (checked.status.name, checked.need.since) == ("BLOCKED", T)
 
 
 @pytest.mark.parametrize(

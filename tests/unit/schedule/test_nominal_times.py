@@ -115,11 +115,35 @@ def test_a_pinned_run_keeps_its_nominal_time():
             "04-27T08:00",
             "03-25T07:00",
         ),
-        "other days pair by their real times": (
+        "the next day's child waits for the postponed run": (
             ("0 8 26 * *",),
             ("0 7 25 * *", "next"),
             "04-26T08:00",
+            "04-27T07:00",
+        ),
+        "a month without a postponement is not delayed": (
+            ("0 8 26 * *",),
+            ("0 7 25 * *", "next"),
+            "03-26T08:00",
             "03-25T07:00",
+        ),
+        "a child that was due before the parent does not wait": (
+            ("0 8 24 * *",),
+            ("0 7 25 * *", "next"),
+            "04-24T08:00",
+            "03-25T07:00",
+        ),
+        "nor does one that runs again before the postponed run": (
+            ("0 8 * * *",),
+            ("0 7 25 * *", "next"),
+            "04-25T08:00",
+            "03-25T07:00",
+        ),
+        "a weekend that has merged into Monday holds up no weekly child": (
+            ("0 8 * * 0",),
+            ("0 7 * * *", "next"),
+            "04-26T08:00",
+            "04-24T07:00",
         ),
         "a frequent parent pairs by real time": (
             ("0 8 25 * *", "previous"),
@@ -129,7 +153,7 @@ def test_a_pinned_run_keeps_its_nominal_time():
         ),
     },
 )
-def test_schedules_with_the_same_nominal_days_pair_by_nominal_time(child, parent, fire, period):
+def test_a_child_pairs_with_the_run_that_was_nominally_due_before_it(child, parent, fire, period):
     assert paired_time(schedule(*child), schedule(*parent), at(fire)) == at(period)
 
 

@@ -4,6 +4,7 @@ import { useEffect } from "react";
 import { Link } from "react-router";
 import type { ChainProgressOut, ChainStepOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { StateBadge } from "../components/State";
 import { PeriodBadge } from "../periods/PeriodBadge";
 import { formatPeriod } from "../periods/states";
 import { JobLink } from "../work/RepairSteps";
@@ -58,7 +59,7 @@ export function ChainProgress({ jobId, started, onClose }: Props) {
 }
 
 function Step({
-  step: { job_id, job_name, status, execution_id, cause, handles },
+  step: { job_id, job_name, result, execution_id, cause, handles },
 }: {
   step: ChainStepOut;
 }) {
@@ -69,7 +70,11 @@ function Step({
           <JobLink id={job_id} name={job_name} />
           {handles && `, the handler of ${handles}`}
         </span>{" "}
-        <PeriodBadge status={status === "in_progress" && !execution_id ? "waiting" : status} />{" "}
+        {result ? (
+          <StateBadge state={result} />
+        ) : (
+          <PeriodBadge status={execution_id ? "in_progress" : "waiting"} />
+        )}{" "}
         {execution_id && (
           <Link
             className="link"
@@ -80,7 +85,7 @@ function Step({
           </Link>
         )}
       </div>
-      {cause && <div className={`wrap ${status === "not_done" ? "tone-bad" : "dim"}`}>{cause}</div>}
+      {cause && <div className={`wrap ${result === "failed" ? "tone-bad" : "dim"}`}>{cause}</div>}
     </li>
   );
 }

@@ -21,7 +21,7 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import awaited_json
 from tocsin.domain.dependencies.model import as_awaited
 from tocsin.domain.instant import format_instant
-from tocsin.domain.periods.downstream import Progress, Step
+from tocsin.domain.periods.downstream import Progress, Step, StepResult
 from tocsin.domain.periods.state import Status
 from tocsin.services.jobs.schemas import TriggerIn
 
@@ -39,6 +39,7 @@ class ChainStepOut(NamesParents):
     job_id: str
     job_name: str
     status: Annotated[Status, Field(description="All but `in_progress` last until somebody acts.")]
+    result: Annotated[StepResult | None, Field(description="That of its run, once it has ended.")]
     execution_id: Annotated[str | None, Field(description="Its newest run, once it has one.")]
     cause: Annotated[str | None, Field(description="Why it is not done, once it has ended.")]
     handles: Annotated[str | None, Field(description="For a failure handler, the failed job.")]
@@ -124,6 +125,7 @@ def _step_json(step: Step) -> ChainStepOut:
         "job_id": step.job.id,
         "job_name": step.job.name,
         "status": step.status,
+        "result": step.result,
         "execution_id": None if step.run is None else step.run.id,
         "cause": step.cause,
         "handles": None if step.handles is None else step.handles.name,

@@ -250,8 +250,7 @@ def format_result(found: Item) -> Text:
 
 def _describe_progress(found: Item) -> str:
     if not found["total"]:
-        # A waiting run, for example, starts by itself once its parent is repaired.
-        return "no period ran" if found.get("uncertain") else "no further run needed"
+        return "no period ran" if found.get("uncertain") else "skipped: no run was needed"
     text = f"{found['succeeded']:,} of {count_periods(found['total'])} succeeded"
-    others = {"failed": found["failed"], "blocked by a parent": found["blocked"]}
+    others = {"failed": found["failed"], "skipped for a parent": found["blocked"]}
     return ", ".join([text, *(f"{count:,} {words}" for words, count in others.items() if count)])

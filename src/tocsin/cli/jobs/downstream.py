@@ -19,10 +19,10 @@ from tocsin.domain.wording.phrases import list_names
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
-_STYLES = {"done": "green", "skipped": "yellow", "check": "yellow", "not_done": "red"}
+_STYLES = {"succeeded": "green", "skipped": "yellow", "failed": "red"}
 _QUIET_S = 30
 _NAME_WIDTH = 30
-"""With the status and a run's id, this fits into 80 columns."""
+"""With the result and a run's id, this fits into 80 columns."""
 
 
 def print_chain(client: Client, progress: Item, *, wait: bool, as_json: bool) -> None:
@@ -71,11 +71,11 @@ def _wait_for_chain(client: Client, progress: Item, *, is_quiet: bool) -> Item:
 
 
 def _print_step(step: Item) -> None:
-    status, out = step["status"], console()
-    line = Text(f"{status.replace('_', ' '):<10}", style=_STYLES.get(status, ""))
+    result, out = step["result"], console()
+    line = Text(f"{result:<11}", style=_STYLES.get(result, ""))
     name = step["job_name"] + (f", the handler of {step['handles']}" if step["handles"] else "")
     line = Text.assemble(line, f"{name:<{_NAME_WIDTH}}  ", (step["execution_id"] or "", "dim"))
     line.rstrip()
     out.print(line, soft_wrap=True)
     if step["cause"]:
-        out.print(Padding.indent(Text(single_line(step["cause"])), 10))
+        out.print(Padding.indent(Text(single_line(step["cause"])), 11))

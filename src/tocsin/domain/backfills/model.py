@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Awaited
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
-from tocsin.domain.executions.run_context import Starter
+from tocsin.domain.executions.run_context import NO_CONTEXT, Starter
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reruns import Consent
@@ -48,7 +48,7 @@ class Wait(StrEnum):
         return {
             Wait.PAUSED: "the job to be resumed",
             Wait.OTHER_RUN: "another run of the job to end",
-            Wait.SCHEDULED_RUN: "a gap between scheduled runs, which must not overlap it",
+            Wait.SCHEDULED_RUN: "a gap between scheduled runs, which would replace it",
             Wait.POOL: "a slot in the pool that no scheduled run needs",
             Wait.PARENT: "a parent",
             Wait.RESTORE: "a person to resume it after a restore",
@@ -149,6 +149,11 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether it waits for a person, because it may have gone on after a restored backup."""
 
     @property
+    def noun(self) -> str:
+        """What the person who has started it calls it."""
+        return "repair" if self.repair else "triggered chain" if self.is_trigger else "backfill"
+
+    @property
     def running(self) -> bool:
         """Whether the backfill has not ended."""
         return self.state is BackfillState.RUNNING
@@ -201,9 +206,14 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
         return includes_time(self.periods, key.time) if key.is_regular else key in self.others
 
 
-def is_failed_repair(run: Execution) -> bool:
-    """Whether a backfill's run is reported in its job's incident, and not in the backfill's."""
-    return run.state is State.FAILED and run.is_repair
+def fails_job(run: Execution) -> bool:
+    """Whether a backfill's run is reported in its job's incident, and not in the backfill's.
+
+    That is so for the failures of a repair and of a chain's trigger, which people do not know as
+    backfills.
+    """
+    context = run.context or NO_CONTEXT
+    return run.state is State.FAILED and (context.repair or context.chain_trigger)
 
 
 def apply_result(backfill: Backfill, run: Execution) -> Backfill:
@@ -220,7 +230,7 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
         backfill = replace(backfill, succeeded=backfill.succeeded + 1, failed_in_a_row=0)
     else:
         backfill = replace(
-            add_failure(backfill, run.id, _describe_failure(run), reported=is_failed_repair(run)),
+            add_failure(backfill, run.id, _describe_failure(run), reported=fails_job(run)),
             failed=backfill.failed + 1,
             failed_in_a_row=backfill.failed_in_a_row + 1,
         )
@@ -259,6 +269,11 @@ def clear_failures(backfill: Backfill, done: Collection[PeriodKey]) -> Backfill:
 def leave_out_next(backfill: Backfill, now: Millis) -> Backfill:
     """Pass over the next period, which needs no run."""
     return _take_next(replace(backfill, left_out=backfill.left_out + 1), now)
+
+
+def count_next_as_done(backfill: Backfill, now: Millis) -> Backfill:
+    """Pass over the next period, which another run has done since the request."""
+    return _take_next(replace(backfill, succeeded=backfill.succeeded + 1), now)
 
 
 def block_next(backfill: Backfill, now: Millis) -> Backfill:

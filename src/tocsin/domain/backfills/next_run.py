@@ -5,7 +5,14 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from tocsin.domain.backfills.model import Backfill, Wait, add_failure, block_next, leave_out_next
+from tocsin.domain.backfills.model import (
+    Backfill,
+    Wait,
+    add_failure,
+    block_next,
+    count_next_as_done,
+    leave_out_next,
+)
 from tocsin.domain.dependencies.model import ParentWait, as_awaited
 from tocsin.domain.dependencies.waits import describe_blockade
 from tocsin.domain.executions.model import (
@@ -69,7 +76,9 @@ def take_turn(
     if exclusion is ExclusionReason.UNCERTAIN:
         return Turn(leave_out_next(replace(backfill, uncertain=backfill.uncertain + 1), now))
     if _needs_no_run(backfill, period, exclusion, checked):
-        return Turn(leave_out_next(backfill, now))
+        # A repair's success may release the waiting run of a child, which then does the work.
+        is_repaired = backfill.repair and period.state is PeriodState.DONE and not period.is_marked
+        return Turn((count_next_as_done if is_repaired else leave_out_next)(backfill, now))
     if unmet and not (stuck or is_unneeded):
         return _wait(backfill, Wait.PARENT, now)
     if period.reason is Cause.NOT_STARTED or (not period.runs and key in backfill.others[:1]):
@@ -113,7 +122,8 @@ def _last_useful_time(check: CheckedNeed) -> Millis:
     """Return the last of a parent's periods whose run can meet a need; a later window can."""
     parent = check.parent.subject
     has_windows = isinstance(parent, Job) and parent.spec.target.uses_since
-    if check.status is NeedStatus.AWAITED or (check.status is NeedStatus.BLOCKED and has_windows):
+    takes_later = check.need.since is not None and check.status is not NeedStatus.MET
+    if takes_later or (check.status is NeedStatus.BLOCKED and has_windows):
         return MAX_INSTANT
     return check.need.period or 0
 
@@ -196,7 +206,11 @@ def _build_run(
     repeats_successes = backfill.all and not continues
     done_runners = () if repeats_successes else period.done_runners
     context = update_context(
-        context, repair=backfill.repair, done_runners=done_runners, started_by=backfill.started_by
+        context,
+        repair=backfill.repair,
+        chain_trigger=backfill.is_trigger,
+        done_runners=done_runners,
+        started_by=backfill.started_by,
     )
     return build_rerun(
         job, period, before, trigger=TriggerKind.BACKFILL, context=context, salt=salt, now=now

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.subjects import own_timezone
-from tocsin.domain.backfills.model import Backfill, Wait
+from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.backfills.pacing import is_paused_by_job
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
 from tocsin.domain.instant import Millis
@@ -20,16 +20,16 @@ def is_watched(backfill: Backfill, job: Job) -> bool:
 
 def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     """Return what is wrong with a backfill. Failures and a stall are one problem."""
-    causes = []
+    causes, name = [], f"The {backfill.noun}"
     is_restored = backfill.running and backfill.restored
     is_stalled = backfill.running and now > backfill.progress_at + backfill.patience
     if is_restored:
-        causes.append("The backfill waits for a person, because Tocsin was restored from a backup")
+        causes.append(f"{name} waits for a person, because Tocsin was restored from a backup")
     elif is_stalled:
-        causes.append(f"The backfill is stalled, waiting for {_describe_wait(backfill)}")
+        causes.append(f"{name} is stalled, waiting for {_describe_wait(backfill)}")
     if failures := [failure for failure in backfill.failures if not failure.reported]:
         if not backfill.running and backfill.remaining:
-            causes.append("The backfill has stopped after too many failures")
+            causes.append(f"{name} has stopped after too many failures")
         first = failures[0]
         period = format_local_time(first.fire_time, backfill.timezone)
         causes.append(f"The run for {period} failed: {first.error}")
@@ -39,11 +39,6 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         remedy = (
             "Its remaining periods may have run after the backup. Check that, and then run "
             f"`tocsin jobs backfill {job.name}` with --resume or --cancel, or use the job's page."
-        )
-    elif is_stalled and backfill.waiting_for in {Wait.SCHEDULED_RUN, Wait.OTHER_RUN}:
-        remedy = (
-            "If the job's runs leave it no gap, cancel it, pause the job and backfill then. "
-            "If they may overlap, give the job `overlap: allow` instead."
         )
     else:
         rest = ", and another backfill runs the rest" if backfill.remaining else ""

@@ -320,7 +320,7 @@ BATCH_UNFINISHED = _register(
 BACKFILL_FAILING = _register(
     "backfill_failing",
     "backfill",
-    "Backfill of {} failed or stalled",
+    "Rerun of {} failed or stalled",
     critical=True,
     after=MINUTE,
     owner=SubjectKind.JOB,

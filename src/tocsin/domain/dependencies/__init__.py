@@ -17,7 +17,8 @@ A run takes values and a host from the runs that it follows (``handover``).
 What must stay true:
 
 - A scheduled parent's success for an earlier period never releases a later run.
-- Every wait ends: the run starts, is skipped as not needed, or gives up with an alert.
+- Every wait ends: the run starts, is skipped like its parent or as not needed, or gives up with an
+  alert. It outlasts its deadline only while a parent is at work, which alerts if it hangs.
 - A job without a schedule stores a copy of its first parent's schedule (``graph``), so timers,
   previews and backfills need no special case.
 - A backfill checks parents itself and adds no waiting runs, so it can give up a blocked period at

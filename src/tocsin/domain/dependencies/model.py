@@ -80,10 +80,7 @@ class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     since: Millis
     until: Millis = 0
-    """When the run is skipped, or a standby starts; 0 until its parents are first checked.
-
-    If it has followed a parent's skip, this is when the wait of a later run will end.
-    """
+    """When the run is skipped, or a standby starts; 0 until its parents are first checked."""
     needs: tuple[Need, ...] = ()
     causes: tuple[str, ...] = ()
     """Once the run is skipped: the ids of its unmet parents, then of what those waited for."""

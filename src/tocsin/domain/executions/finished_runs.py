@@ -6,7 +6,7 @@ from collections.abc import Set as AbstractSet
 from tocsin.domain.alerts.detection.job_deadlines import needs_deadline
 from tocsin.domain.alerts.detection.job_signals import is_miss
 from tocsin.domain.alerts.detection.unproven_jobs import is_chosen_skip, lacks_proof
-from tocsin.domain.backfills.model import is_failed_repair
+from tocsin.domain.backfills.model import fails_job
 from tocsin.domain.executions.missed_runs import is_excused
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
@@ -22,8 +22,8 @@ class Outcomes:
     """Finished runs, sorted by what follows from them.
 
     A misfire of a job whose id is in ``running`` is only counted. A backfill's run affects its
-    job's health only if it is a success that ``counts_for_job`` accepts, or a failed run of a
-    repair.
+    job's health only if it is a success that ``counts_for_job`` accepts, or a failure that
+    ``fails_job`` does.
     """
 
     def __init__(
@@ -64,7 +64,7 @@ class Outcomes:
             if run.original_fire_time is not None:
                 self.reruns.append(run)
                 if run.trigger is _BACKFILL and not (
-                    counts_for_job(run) if state is _SUCCEEDED else is_failed_repair(run)
+                    counts_for_job(run) if state is _SUCCEEDED else fails_job(run)
                 ):
                     continue
             elif run.context is not None and run.context.since is not None:

@@ -93,6 +93,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """When that retry was due."""
     started_by: Starter | None = None
     """Who has requested the run. A retry or repair names whoever asked for that."""
+    chain_trigger: bool = False
+    """Whether a backfill started the run for the trigger of a chain."""
 
 
 NO_CONTEXT = RunContext()

@@ -9,7 +9,7 @@ from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.nominal_times import paired_time, pairs_by_nominal_time
+from tocsin.domain.schedule.nominal_times import nominal_time, paired_time, pairs_by_nominal_time
 
 MAX_MOVE: Millis = 31 * DAY
 """How far from a parent's period a child's is searched for, if calendars move their runs."""
@@ -48,9 +48,13 @@ def find_descendants(
 def list_spans(child: Schedule, parent: Schedule, times: Sequence[Millis]) -> list[Span]:
     """Return, for each of a parent's ascending ``times``, the span of child times that need it."""
     spans = [(time, parent.next_after(time) or MAX_INSTANT) for time in times]
-    if not times or not pairs_by_nominal_time(child, parent, times[0]):
-        return spans
-    return [_find_moved_span(child, parent, span) for span in spans]
+    has_same_days = bool(times) and pairs_by_nominal_time(child, parent, times[0])
+    return [
+        _find_moved_span(child, parent, span)
+        if has_same_days or any(nominal_time(parent, at) < at for at in span if at < MAX_INSTANT)
+        else span
+        for span in spans
+    ]
 
 
 def _find_moved_span(child: Schedule, parent: Schedule, span: Span) -> Span:

@@ -5,7 +5,10 @@ and the reruns of a date are backfills that follow each other. Its progress is d
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from enum import StrEnum
 from typing import NamedTuple
+
+from msgspec.structs import replace
 
 from tocsin.domain.backfills.model import Backfill, BackfillState, Wait
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM, Selection
@@ -21,7 +24,7 @@ from tocsin.domain.periods.descriptions import describe_period, format_period
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import check_needs_of_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader, load_period_of
-from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
+from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState, Status
 
 _HELD = frozenset({Wait.PAUSED, Wait.RESTORE})
 
@@ -31,6 +34,14 @@ class Member(NamedTuple):
 
     job: Job
     parent_ids: Sequence[str]
+
+
+class StepResult(StrEnum):
+    """What has come of the run that a request asked of one job."""
+
+    SUCCEEDED = "succeeded"
+    FAILED = "failed"
+    SKIPPED = "skipped"
 
 
 class Step(NamedTuple):
@@ -45,6 +56,17 @@ class Step(NamedTuple):
     """The parents that ``cause`` names."""
     handles: Job | None = None
     """For a failure handler, the job that has failed."""
+    has_failed: bool = False
+    """Whether ``run`` has failed, and is not an earlier request's."""
+
+    @property
+    def result(self) -> StepResult | None:
+        """The result of its run, once the step has ended."""
+        if self.status is Status.IN_PROGRESS:
+            return None
+        if self.status is Status.DONE:
+            return StepResult.SUCCEEDED
+        return StepResult.FAILED if self.has_failed else StepResult.SKIPPED
 
 
 class Progress(NamedTuple):
@@ -198,18 +220,25 @@ def _read_rerun(reader: PeriodReader, job: Job, backfill: Backfill, held: Sequen
     periods = list(reader.load_periods(job, keys).values())
     period = next((own for own in periods if own.state is not PeriodState.DONE), periods[-1])
     if backfill.state is BackfillState.SUCCEEDED:
-        return _end(job, period, None)
+        return _end(job, period, None, since=backfill.created_at)
     why = f"Its run did not succeed: {backfill.failures[-1].error}." if backfill.failures else None
-    return _end(job, period, why or "Its run did not take place.")
+    return _end(job, period, why or "Its run did not take place.", since=backfill.created_at)
 
 
-def _end(job: Job, period: Period, failure: str | None) -> Step:
-    """Return the step of a job that has ended. ``failure`` overrules a period that is done."""
+def _end(job: Job, period: Period, failure: str | None, *, since: Millis = 0) -> Step:
+    """Return the step of a job that has ended, for a request that was made at ``since``.
+
+    ``failure`` overrules a period that is done.
+    """
     run = next(iter(period.runs), None)
     if period.state is PeriodState.DONE:
         return Step(job, Status.DONE if failure is None else Status.NOT_DONE, run, failure)
     status = Status.NOT_DONE if period.status is Status.IN_PROGRESS else period.status
-    return Step(job, status, run, describe_period(period), period.unmet)
+    has_failed = run is not None and run.state is State.FAILED and (run.finished_at or 0) >= since
+    # The caller has asked for a repeat, so an earlier success explains nothing.
+    is_repeat = period.doubt is not None and period.doubt.kind is DoubtKind.EARLIER_SUCCESS
+    cause = describe_period(replace(period, doubt=None) if is_repeat else period)
+    return Step(job, status, run, cause, period.unmet, has_failed=has_failed)
 
 
 def _read_handler(reader: PeriodReader, step: Step) -> Iterator[Step]:

@@ -83,6 +83,12 @@ class PeriodReader(Protocol):
         and those in the window of an uncertain call count even without executions.
         """
 
+    def find_next_runs(self, job: Job, first: Millis, last: Millis) -> set[Millis]:
+        """Return the times in a range of the first run that was not skipped, and the first success.
+
+        Only runs for scheduled times count.
+        """
+
     def load_execution(self, execution_id: str) -> Execution | None:
         """Return an execution with its body."""
 

@@ -8,6 +8,7 @@ repaired.
 from collections.abc import Sequence
 from contextlib import suppress
 
+from tocsin.domain.backfills.model import fails_job
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import MAX_INSTANT, Millis
@@ -78,11 +79,7 @@ def backfill_counts(
         return True
     key = reader.find_periods_of(job, [success])[success.id]
     runs = reader.load_periods(job, [key])[key].runs
-    own = [
-        run
-        for run in runs
-        if run.trigger is not TriggerKind.BACKFILL or (run.is_repair and run.state is State.FAILED)
-    ]
+    own = [run for run in runs if run.trigger is not TriggerKind.BACKFILL or fails_job(run)]
     return own[0].state is not State.SUCCEEDED if own else skipped is not None
 
 

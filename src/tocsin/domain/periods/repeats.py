@@ -161,6 +161,7 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         wait=None,
         covers=None,
         repair=False,
+        chain_trigger=False,
         # To name a success is to ask for its repeat.
         done_runners=() if before.state is State.SUCCEEDED else period.done_runners,
         # Each run reads its parents again. A failed run has nothing new to offer its handler.

@@ -17,7 +17,7 @@ from tocsin.domain.wording.alert_types import AlertWords, get_alert_words
 from tocsin.domain.wording.phrases import count_noun
 
 WARNING_LABELS: Mapping[str, str] = {
-    problem.BACKFILL_FAILING.name: "Backfill failed or stalled",
+    problem.BACKFILL_FAILING.name: "Rerun failed or stalled",
     problem.JOB_RETIRED.name: "No longer declared",
     problem.DELIVERY_REFUSED.name: "Trigger call refused",
     problem.DELIVERY_INVALID.name: "Invalid trigger call",

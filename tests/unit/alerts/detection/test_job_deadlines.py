@@ -87,7 +87,7 @@ def test_a_run_that_has_begun_gets_time_for_all_its_attempts(fields, allowed):
 def test_a_lost_period_waits_as_long_as_another_run_can_take(overlap, allowed):
     time_budget = TimeBudget(spec=replace(JOB.spec, overlap=overlap), max_wait=HOUR)
     assert (
-        time_budget.loss_deadline(LostPeriods(due=NOW - DAY, ended_at=NOW), None, running=False)
+        time_budget.loss_deadline(LostPeriods(due=NOW - DAY, ended_at=NOW), running=False)
         == NOW + allowed + MINUTE
     )
 
@@ -161,7 +161,7 @@ def test_a_command_without_a_timeout_gets_one_attempts_time_from_its_start(
 )
 def test_a_replacing_run_has_time_only_until_it_is_replaced_itself(schedule, deadline):
     budget = TimeBudget(spec=replace(JOB.spec, schedule=schedule, overlap=Overlap.REPLACE))
-    assert budget.loss_deadline(LostPeriods(due=NOW, ended_at=NOW), None, running=False) == deadline
+    assert budget.loss_deadline(LostPeriods(due=NOW, ended_at=NOW), running=False) == deadline
 
 
 def test_an_unknown_time_zone_gives_no_next_fire_time_instead_of_an_error():

@@ -10,7 +10,7 @@ from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.dependencies.model import Need, ParentWait, as_awaited
 from tocsin.domain.dependencies.waits import describe_unmet, name_parents
-from tocsin.domain.executions.model import Execution, Reason
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 
 MAX_NAMES = 400
@@ -31,8 +31,6 @@ def given_up_signal(run: Execution, at: Millis) -> Signal:
     causes = (wait.causes or [need.id for need in wait.unmet]) if wait else ()
     names = describe_unmet(wait)[:MAX_NAMES]
     error = f"still waiting for {names}" if run.live else f"skipped after waiting for {names}"
-    if run.reason is Reason.PARENT_SKIPPED:
-        error = f"skipped like its parent, instead of waiting for {names}"
     return _signal(run, AlertType.MISSED, at, error, causes, named=wait.unmet if wait else ())
 
 

@@ -201,10 +201,7 @@ def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]
         yield miss_signal(losses[0])
         return
     running = any(execution.state is State.CLAIMED for execution in activity.unfinished)
-    at = activity.time_budget.loss_deadline(lost, next(iter(losses), None), running=running)
-    if losses and losses[0].reason is Reason.PARENT_SKIPPED:
-        yield replace(given_up_signal(losses[0], at), since=lost.due)
-        return
+    at = activity.time_budget.loss_deadline(lost, running=running)
     reasons = [EXPLANATIONS[loss.reason] for loss in losses if loss.reason in EXPLANATIONS][:1]
     never_started = bool(activity.replaced) and not any(loss.owner for loss in losses)
     if _pool(activity) and (activity.pool_waits or never_started):

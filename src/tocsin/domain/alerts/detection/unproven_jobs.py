@@ -62,7 +62,14 @@ def lacks_proof(run: Execution) -> bool:
         and run.due <= (run.finished_at or 0)
         and not run.has_no_verdict
         and not is_chosen_skip(run)
+        and not _follows_only_parent(run)
     )
+
+
+def _follows_only_parent(run: Execution) -> bool:
+    """Whether a run was skipped like its job's only parent, so that no result has gone unused."""
+    wait = run.parent_wait
+    return run.reason is Reason.PARENT_SKIPPED and wait is not None and len(wait.needs) == 1
 
 
 def check_proof(
@@ -144,9 +151,7 @@ def _list_times(
             yield _Time(ended, run)
         elif ended < pending_from and not _is_due_to_outage(run, history.outages):
             # The job's own alert for a lost period says more, so wait for that one's deadline.
-            lost = budget.loss_deadline(
-                LostPeriods(due=run.due, ended_at=ended), run, running=False
-            )
+            lost = budget.loss_deadline(LostPeriods(due=run.due, ended_at=ended), running=False)
             yield _Time(lost if needs_deadline(run) else ended + GRACE, run)
 
 

@@ -1,19 +1,22 @@
 """Reading and writing backfills, also in the transactions that end executions."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
-from sqlalchemy import Connection, bindparam, select, text
+from sqlalchemy import Connection, bindparam, select, text, update
 
 from tocsin.domain.backfills.model import Backfill, apply_result, clear_failures
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.instant import Millis
 from tocsin.domain.periods.state import PeriodState
-from tocsin.store.sql.backfills.tables import OPEN, backfills
+from tocsin.store.sql.backfills.tables import OPEN, RUNNING, backfills
 from tocsin.store.sql.common.codecs import StructCodec
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.periods.reader import read_periods_in
 
@@ -29,6 +32,14 @@ _LOCK_OPEN = (
     .order_by(backfills.c.id)
     .with_for_update()
 )
+_CHILDREN = select(job_parents.c.job_id).where(in_ids(job_parents.c.parent_id))
+_TRY_LOCK_SLEEPING = (
+    select(backfills.c.id)
+    .where(text(RUNNING), backfills.c.check_at > bindparam("now"))
+    .where(in_ids(backfills.c.job_id) | backfills.c.job_id.in_(_CHILDREN))
+    .with_for_update(skip_locked=True)
+)
+_WAKE = update(backfills).where(in_ids(backfills.c.id)).values(check_at=bindparam("now"))
 
 
 def lock_open_backfills(conn: Connection, job_ids: Sequence[str]) -> list[Backfill]:
@@ -53,14 +64,23 @@ def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
     upsert_rows(conn, backfills, rows)
 
 
-def wake_runs_behind_repair(tx: Transaction, before: Backfill, after: Backfill) -> None:
-    """Have a job's waiting runs checked if its repair has moved on or ended."""
-    if (
-        before.repair
-        and before.running
-        and (not after.running or after.next_key != before.next_key)
-    ):
+def note_progress(tx: Transaction, before: Backfill, after: Backfill) -> None:
+    """If a backfill has moved on or ended, have the runs and backfills checked that wait for it."""
+    has_moved = before.running and (not after.running or after.next_key != before.next_key)
+    if has_moved and (before.repair or before.downstream_ids):
         tx.dependency_work(after.finished_at or after.progress_at).to_check.append(after.job_id)
+
+
+def wake_backfills(tx: Transaction, changed: Collection[str], now: Millis) -> None:
+    """Have the backfills of changed jobs, and of their children, checked at once.
+
+    The caller holds ``lock_dependencies``, and so must not wait for a backfill that a node is
+    checking. That node looks again under the same lock before it lets the backfill sleep.
+    """
+    for part in sorted_chunks(changed):
+        if ids := tx.conn.scalars(_TRY_LOCK_SLEEPING, {"ids": part, "now": now}).all():
+            tx.conn.execute(_WAKE, {"ids": ids, "now": now})
+            tx.alerts.wake = True
 
 
 def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:
@@ -75,7 +95,7 @@ def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:
                 after = apply_result(after, run)
         if after != before:
             write_backfills(tx.conn, [after])
-            wake_runs_behind_repair(tx, before, after)
+            note_progress(tx, before, after)
             tx.alerts.wake = True
 
 

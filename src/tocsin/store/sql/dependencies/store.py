@@ -20,6 +20,7 @@ from tocsin.store.port.dependencies import (
     DependencyStore,
     FollowerCursor,
 )
+from tocsin.store.sql.backfills.rows import wake_backfills
 from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
 from tocsin.store.sql.changes.large_writes import SqlLargeWrites
 from tocsin.store.sql.common.base import read_method, read_transaction
@@ -224,6 +225,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         for result in work.results:
             work.mark_changed(result.parent_id, result.period, result.period)
         children, parents = ([*ids, *work.to_check] for ids in (work.children, work.edited))
+        wake_backfills(tx, {*work.changed, *children, *parents}, now)
         affected = wakeups.find_affected_waits(
             conn, wakeups.Wakeup(work.changed, children, parents)
         )

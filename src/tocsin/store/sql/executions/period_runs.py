@@ -128,6 +128,16 @@ _EARLIEST = union_all(
     )
 )
 _SCHEDULED = _IN_RANGE.where(_IS_SCHEDULED).order_by(_run.id).limit(_LIMIT)
+_NEXT_RUNS = union_all(
+    *(
+        select(query.where(condition).order_by(order).limit(1).subquery())
+        for query, order in (
+            (_IN_RANGE.where(_IS_SCHEDULED), _run.id),
+            (_RERUNS_IN_RANGE, _run.original_fire_time),
+        )
+        for condition in (_run.state != State.SKIPPED.value, _SUCCEEDED)
+    )
+)
 _NEWEST_SUCCESSES = _IN_RANGE.where(_SUCCEEDED).order_by(_run.id.desc()).limit(NEWEST_READ)
 _NEWEST_STARTED = (
     _OF_JOB.where(or_(_run.reason.is_(None), _run.attempt_count > 0))
@@ -297,6 +307,11 @@ def load_scheduled_runs(
 ) -> list[Execution]:
     """Load the oldest scheduled runs in ``[first, last]``."""
     return _fetch(conn, _SCHEDULED, job_id, first, last, limit=limit)
+
+
+def load_next_runs(conn: Connection, job_id: str, first: Millis, last: Millis) -> list[Execution]:
+    """Load the runs for ``PeriodReader.find_next_runs``, among first runs and among reruns."""
+    return _fetch(conn, _NEXT_RUNS, job_id, first, last)
 
 
 def load_newest_successes(conn: Connection, job_id: str, first: Millis = 0) -> list[Execution]:

@@ -51,6 +51,7 @@ from tocsin.store.sql.executions.period_runs import (
     load_newest_calls,
     load_newest_runs,
     load_newest_successes,
+    load_next_runs,
     load_runs,
     load_runs_of_jobs,
     load_triggered_runs,
@@ -208,6 +209,11 @@ class SqlPeriodReader(PeriodReader):
             later = load_uncertain_calls(self._conn, job, [last + 1])
             return add_uncertain_times(page, job, [*runs, *later], last, limit)
         return page
+
+    @override
+    def find_next_runs(self, job: Job, first: Millis, last: Millis) -> set[Millis]:
+        runs = load_next_runs(self._conn, job.id, first, last) if first <= last else []
+        return {key.time for key in self.find_periods_of(job, runs).values() if key.is_regular}
 
     def _list_unstarted(self, job: Job) -> list[PeriodKey]:
         """Return the periods that a job's first parent has done, but that have no run yet."""
