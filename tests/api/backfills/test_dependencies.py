@@ -39,7 +39,7 @@ async def test_a_backfill_leaves_room_for_a_run_that_its_parents_may_release(sit
     await site.job("load", NIGHTLY)
     await site.job("middle", after=["load"])
     await site.monitor("feed", schedule={"cron": NIGHTLY}, grace="1m")
-    limit = {"overlap": "skip"} if job == "report" else {"pool": "db"}
+    limit = {"overlap": "replace"} if job == "report" else {"pool": "db"}
     await site.job("report", after=[parent], **limit)
     await site.job("other", "0 9 * * *", pool="db")
     await site.go("12T01:00")
@@ -155,7 +155,7 @@ async def test_a_run_that_waits_for_a_paused_monitor_holds_up_no_backfill(site):
 @pytest.mark.parametrize("has_reported", [False, True])
 async def test_a_run_that_waits_for_an_overdue_monitor_holds_up_no_backfill(site, has_reported):
     await site.monitor("feed", schedule={"cron": NIGHTLY}, grace="5m")
-    await site.job("report", after=[FEED])
+    await site.job("report", after=[FEED], overlap="replace")
     if has_reported:
         await site.report("feed")
     await site.go("12T01:00")

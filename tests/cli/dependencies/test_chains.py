@@ -48,7 +48,7 @@ def test_the_status_is_0_only_if_the_last_job_is_done(shell, receiver, client, s
     create_chain(shell, receiver, *ONCE, schedule=schedule)
     trigger = ("jobs", "trigger", "export", "--downstream", "--wait", "--for")
     ended = [line.split() for line in shell.run(*trigger, "2026-11-27").splitlines()[-2:]]
-    assert [line[:2] for line in ended] == [["done", "export"], ["done", "publish"]]
+    assert [line[:2] for line in ended] == [["succeeded", "export"], ["succeeded", "publish"]]
     assert published(receiver) == ["/publish/2026-11-27.csv"]
     for *_, run_id in ended:
         assert "file=2026-11-27.csv" in shell.run("runs", "show", run_id)
@@ -56,7 +56,7 @@ def test_the_status_is_0_only_if_the_last_job_is_done(shell, receiver, client, s
     assert client.executions.get(ended[1][2]).inherited == {"file": "2026-11-27.csv"}
 
     shell.run("jobs", "update", "publish", "--url", BROKEN)
-    assert "not done  publish" in shell.run(*trigger, "2026-11-28", status=1)
+    assert "failed     publish" in shell.run(*trigger, "2026-11-28", status=1)
 
 
 def test_only_repeat_runs_a_job_again_that_must_never_repeat(shell, receiver, client):

@@ -64,7 +64,7 @@ def test_a_scheduled_chain_runs_and_its_runs_show_their_values(visit, node, serv
     look = visit()
     dialog, page = run_chain(look), look.page
     expect(dialog.get_by_role("status")).to_contain_text("has succeeded.")
-    expect(steps_of(dialog)).to_have_text(["dump Done View run", "upload Done View run"])
+    expect(steps_of(dialog)).to_have_text(["dump Succeeded View run", "upload Succeeded View run"])
     assert uploaded(service) == [FILE]
     dialog.get_by_role("link", name="View run of upload").click()
     details = page.get_by_role("region", name="Details")
@@ -89,7 +89,12 @@ def test_a_chain_on_demand_shows_its_failure_and_the_handler(visit, node, servic
     dialog.get_by_role("button", name="Run the chain").click()
     expect(dialog.get_by_role("status")).to_contain_text("has left work undone.")
     expect(steps_of(dialog)).to_contain_text(
-        ["dump Done", "upload Not done", "clean, the handler of upload Done", "mail Not done"]
+        [
+            "dump Succeeded",
+            "upload Failed",
+            "clean, the handler of upload Succeeded",
+            "mail Skipped",
+        ]
     )
     expect(steps_of(dialog).nth(1)).to_contain_text("HTTP 404")
     expect(dialog).to_contain_text("This does not start audit.")
@@ -102,7 +107,7 @@ def test_a_chain_shows_each_job_as_it_ends(visit, node, service):
     waiting = {"target": {"command": "upload", "runner": ["absent"]}}
     create_chain(node, service, ON_DEMAND, upload=waiting)
     dialog = run_chain(visit())
-    expect(steps_of(dialog)).to_contain_text(["dump Done", "upload In progress"])
+    expect(steps_of(dialog)).to_contain_text(["dump Succeeded", "upload In progress"])
     expect(dialog.get_by_role("status")).to_contain_text("It continues if you close this dialog.")
     (run,) = node.get("/executions", job="upload")["items"]
     node.client.post(f"/api/v1/executions/{run['id']}/cancel").raise_for_status()

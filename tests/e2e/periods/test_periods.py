@@ -107,7 +107,7 @@ def test_the_shortcut_and_the_job_list_offer_the_chain(
     chain.check()
     page.get_by_role("button", name="Run the chain").click()
     steps = page.get_by_role("list", name="Progress").get_by_role("listitem")
-    expect(steps).to_contain_text([f"{job} Done" for job in CHAIN])
+    expect(steps).to_contain_text([f"{job} Succeeded" for job in CHAIN])
     assert called_jobs(service) == list(CHAIN)
 
 

@@ -221,7 +221,7 @@ def test_a_pause_asks_about_its_times_and_resuming_offers_to_run_them(look, node
     page = look.open("/jobs/meter")
     page.get_by_role("button", name="Pause", exact=True).tap()
     dialog = page.get_by_role("dialog")
-    expect(dialog.get_by_role("radio", name="Listed as undone work")).to_be_checked()
+    expect(dialog.get_by_role("radio", name="Decide later")).to_be_checked()
     assert_plain_dialog(look)
     dialog.get_by_role("button", name="Pause").tap()
 

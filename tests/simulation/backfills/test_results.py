@@ -35,7 +35,7 @@ def test_a_triggered_chain_reports_and_alerts_the_job_that_has_failed():
         assert [result for result, _ in found.values()] == ["succeeded", "failed", "skipped"]
         assert found["verify"][1] == "Its run failed: HTTP 400 Bad Request (expected 2xx)."
         assert "verify" in found["upload"][1]
-        assert (await site.api("GET", "/jobs/verify"))["health"] == "down"
+        assert (await site.api("GET", "/jobs/verify?include=health"))["health"]["state"] == "down"
         await asyncio.sleep(2 * ALERT_WITHIN)
         assert [names for names in await site.down() if "verify" in str(names)] == [["verify"]]
         assert "backfill" not in str(await site.down())

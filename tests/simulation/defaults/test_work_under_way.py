@@ -190,6 +190,21 @@ def test_the_runs_that_wait_for_a_hung_poll_do_not_pile_up():
     run(story)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("child", [{}, INHERITS], ids=["plain", "inheriting"])
+def test_a_child_alerts_if_triggers_keep_its_healthy_poll_from_every_time(child):
+    async def story(chain):
+        await chain.put("poll", **NAMES_FILE)
+        await chain.put("load", "poll", **child)
+        chain.takes = lambda *_: 10
+        for minute in range(2, 9):
+            await chain.until(minute * MINUTE - 5)
+            await chain.api("POST", "/jobs/poll/trigger")
+        assert await chain.alerted() == {"load"}
+
+    run(story)
+
+
 async def slow_runs(chain):
     chain.takes = lambda name, time: 150 if name == "poll" and time < "00:07" else 2
 

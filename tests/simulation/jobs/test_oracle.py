@@ -126,7 +126,7 @@ def test_a_waiting_child_may_alert_alone_only_if_its_parent_blocks_it():
     world = World()
 
     async def run():
-        parent = await world.add_job("succeed", schedule=MINUTELY)
+        parent = await world.add_job("succeed", schedule=MINUTELY, track="every")
         await world.add_job("succeed", schedule=MINUTELY, after=[parent.name])
         await world.send("POST /jobs/{ref}/skip", parent.id)
         await asyncio.sleep(65)

@@ -49,12 +49,27 @@ async def test_a_child_waits_for_the_parent_that_moved_to_a_later_day(site):
     assert site.called() == ["payroll", "ledger"] * 2
 
 
+@pytest.mark.slow
+@story
+async def test_a_child_of_another_day_waits_for_the_postponed_run(site):
+    await site.add_calendar("office", "2027-02-25", "2027-02-26")
+    await site.add_job("close", schedule=_monthly("0 7 25 * *"))
+    await site.add_job("invoices", "0 9 26 * *", after=["close"])
+    await site.visit("01-25T07:00", "01-26T09:00", "02-26T09:00", "02-26T09:05")
+    assert (site.called(), await site.down()) == (["close", "invoices"], {})
+    site.failures["close"] = 1
+    await site.visit("03-01T07:00")
+    assert site.called() == ["close", "invoices", "close"]
+    await site.repair("close")
+    assert site.called()[3:] == ["close", "invoices"]
+
+
 @story
 async def test_rehearse_warns_when_a_move_pairs_a_child_with_the_previous_month(site):
     await site.add_calendar("office", "2027-02-25", "2027-02-26")
     jobs = [
         site.definition("payroll", schedule=_monthly("0 7 25 * *")),
-        site.definition("ledger", "0 9 26 * *", after=["payroll"]),
+        site.definition("ledger", "0 9 26,27 * *", after=["payroll"]),
     ]
     months = {"since": "2027-01-12T00:00:00Z", "until": "2027-03-12T00:00:00Z"}
     findings = map(str, (await site.post("/jobs:rehearse", {"jobs": jobs, **months}))["findings"])

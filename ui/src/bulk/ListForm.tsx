@@ -11,8 +11,9 @@ import { useZone } from "../lib/prefs";
 import { capitalize, count, describeSelection } from "../lib/text";
 import { formatDuration } from "../lib/time";
 import type { BulkKind } from "../plan/reading";
+import { needsChoice } from "../work/offers";
 import { READ_ONCE } from "../work/requests";
-import { type Times, TimesChoice } from "../work/TimesChoice";
+import { canHold, type Times, TimesChoice } from "../work/TimesChoice";
 import { changeList, type ListAction, type Outcome, triggerEach } from "./requests";
 import "./bulk.css";
 
@@ -58,7 +59,7 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
   const [force, setForce] = useState(false);
   const [until, setUntil] = useState("");
   const [note, setNote] = useState("");
-  const [times, setTimes] = useState<Times>("owed");
+  const [chosen, setTimes] = useState<Times>("owed");
   const byId = new Map(rows.map((row) => [row.id, row]));
   const isPast = until !== "" && Date.parse(until) <= serverTime.now();
   // A pause with an end also concerns those whose pause would end sooner.
@@ -84,14 +85,16 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
       return reason === null && row ? { ...row, name: name ?? row.name, pause } : [];
     });
   const touched = rowsOf(expected);
-  const owes = expected.some((outcome) => outcome.owesTimes);
+  const asks = needsChoice(expected);
+  // The end may have been moved since the choice.
+  const times = chosen === "run" && !canHold(until) ? "owed" : chosen;
 
   const send = useMutation({
     mutationKey: BULK_MUTATION_KEY,
     mutationFn() {
       const ids = touched.map((row) => row.id);
       if (action === "run") return triggerEach(ids);
-      const pause = { until: until || null, note: note.trim() || null, ...(owes && { times }) };
+      const pause = { until: until || null, note: note.trim() || null, ...(asks && { times }) };
       return changeList(kind, action, ids, action === "pause" ? pause : { force });
     },
     async onSuccess(outcomes) {
@@ -147,7 +150,9 @@ export function ListForm({ kind, action, rows, hidden, onDone, onClose }: BulkRe
             error={isPast && "Choose a time in the future."}
             onChange={setUntil}
           />
-          {owes && <TimesChoice value={times} onChange={setTimes} />}
+          {asks && (
+            <TimesChoice expected={expected} until={until} value={times} onChange={setTimes} />
+          )}
           <TextInput
             label="Note"
             maxLength={MAX_NOTE}

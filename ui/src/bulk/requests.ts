@@ -18,6 +18,7 @@ export interface Outcome {
   isRefused?: boolean;
   needsForce?: boolean;
   owesTimes?: boolean;
+  pausedRuns?: ListedJobOut["paused_runs"];
   /** Its present pause, in the dry run of a resume. */
   pause?: ListedJobOut["pause"];
 }
@@ -81,6 +82,7 @@ function readOutcome(
     pause,
     reason: changed ? null : AS_WANTED[action],
     owesTimes: item.owes_times,
+    pausedRuns: item.paused_runs,
   };
 }
 

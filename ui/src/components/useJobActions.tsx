@@ -7,7 +7,7 @@ import { useSession } from "../api/session";
 import type { Action } from "../lib/permissions";
 import { capitalize } from "../lib/text";
 import { openWorkDialog } from "../work/dialog";
-import { isTracked, offerRepair } from "../work/offers";
+import { needsChoice, offerRepair, previewPause } from "../work/offers";
 import { askForNote } from "./askForNote";
 import { confirmShortcut } from "./confirmShortcut";
 import { showActionToast } from "./showActionToast";
@@ -95,16 +95,22 @@ export function useJobActions(onDone?: (action: JobAction, job: JobOut) => void)
     if (action === "resume" && refusal("retry") === null) await offerRepair([job]);
   }
 
-  /** Pauses the job. If it would owe a scheduled time in the pause, asks about that first. */
+  /** Pauses the job. If runs that matter fall into the pause, asks about them first. */
   async function pause(job: JobOut, until?: string): Promise<void> {
-    const end = until ? Date.parse(until) : Number.POSITIVE_INFINITY;
-    const isDue = job.next_fire_at && Date.parse(job.next_fire_at) < end;
     const fields = until ? { until } : {};
     // Two clicks share this read, so that their pauses are sent together, and so only once.
-    const read = { queryKey: ["tracked", job.id], queryFn: () => isTracked(job), staleTime: 0 };
-    if (!(isDue && (await client.fetchQuery(read)))) return run("pause", job, { pause: fields });
+    const expected = await client.fetchQuery({
+      queryKey: ["paused-runs", job.id, until],
+      queryFn: () => previewPause(job, until),
+      staleTime: 0,
+    });
+    if (!needsChoice(expected)) return run("pause", job, { pause: fields });
     const { askAboutTimes } = await import("../work/owedTimes");
-    askAboutTimes(job, (times) => void run("pause", job, { pause: { ...fields, times } }));
+    askAboutTimes(job, {
+      expected,
+      until,
+      onPause: (times) => void run("pause", job, { pause: { ...fields, times } }),
+    });
   }
 
   function showSuccessToast(action: Change, before: JobOut, fields: JobPauseIn) {

@@ -1,4 +1,6 @@
 import { readAll } from "../api/pages";
+import type { JobOut } from "../api/schema";
+import { changeList, type Outcome } from "../bulk/requests";
 import { closeWarnings } from "../components/Toasts";
 import { fetchSummary } from "../periods/queries";
 import { openWorkDialog } from "./dialog";
@@ -16,12 +18,16 @@ async function keep<T>(items: readonly T[], test: (item: T) => Promise<boolean>)
   return items.filter((_, index) => results[index]);
 }
 
-/** Whether a job would owe the scheduled times in a pause. */
-export function isTracked({ id }: Named): Promise<boolean> {
-  return fetchSummary(id).then(
-    (summary) => summary.tracks_schedule,
-    () => false,
-  );
+/** Returns the dry run of a job's pause. The pause itself shows any error. */
+export async function previewPause(job: JobOut, until?: string): Promise<Outcome[]> {
+  const end = until ? Date.parse(until) : Number.POSITIVE_INFINITY;
+  if (!(job.next_fire_at && Date.parse(job.next_fire_at) < end)) return [];
+  return changeList("job", "pause", [job.id], { until }, true).catch(() => []);
+}
+
+/** Whether a pause stops runs about which a person should decide. */
+export function needsChoice(expected: readonly Outcome[]): boolean {
+  return expected.some((outcome) => outcome.owesTimes || outcome.pausedRuns);
 }
 
 /** Offers to run or skip what resumed jobs owe, or else opens Repair if they have undone work. */

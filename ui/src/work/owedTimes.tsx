@@ -1,6 +1,7 @@
 import { Button, Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useState } from "react";
+import type { Outcome } from "../bulk/requests";
 import { count, describeSelection } from "../lib/text";
 import { openWorkDialog } from "./dialog";
 import { type Entry, groupEntries, jobOf } from "./entries";
@@ -8,15 +9,19 @@ import type { Named } from "./requests";
 import { type Times, TimesChoice } from "./TimesChoice";
 import "./work.css";
 
-/** Asks whether the scheduled times in the pause of a tracked job are owed or skipped. */
-export function askAboutTimes(job: Named, onPause: (times: Times) => void): void {
-  modals.open({
-    title: `Pause ${job.name}`,
-    children: <TimesForm onPause={onPause} />,
-  });
+interface Question {
+  /** The result of the pause's dry run. */
+  expected: readonly Outcome[];
+  until?: string;
+  onPause: (times: Times) => void;
 }
 
-function TimesForm({ onPause }: { onPause: (times: Times) => void }) {
+/** Asks what is to become of the runs that fall into a job's pause. */
+export function askAboutTimes(job: Named, question: Question): void {
+  modals.open({ title: `Pause ${job.name}`, children: <TimesForm {...question} /> });
+}
+
+function TimesForm({ expected, until, onPause }: Question) {
   const [times, setTimes] = useState<Times>("owed");
   return (
     <form
@@ -27,7 +32,7 @@ function TimesForm({ onPause }: { onPause: (times: Times) => void }) {
         onPause(times);
       }}
     >
-      <TimesChoice value={times} onChange={setTimes} />
+      <TimesChoice expected={expected} until={until} value={times} onChange={setTimes} />
       <Button type="submit" size="md">
         Pause
       </Button>

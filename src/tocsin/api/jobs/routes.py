@@ -46,7 +46,7 @@ from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.domain.periods.warnings import warn_of_staying_cancelled
-from tocsin.services.common.pauses import read_owed, read_pause_end
+from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.schemas import BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.store.port import JobQuery, JobSort, JobView
@@ -293,8 +293,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read_lenient(request, JobPauseIn)
         until = read_pause_end(fields.get("until"), context.now())
         jobs = scoped(request).with_note(select_note(request, fields))
-        owed = read_owed(fields.get("times"))
-        view = await jobs.pause(ref, until=until, owed=owed, match=parse_if_match(request))
+        times = await jobs.read_times(fields.get("times"), until)
+        view = await jobs.pause(ref, until=until, times=times, match=parse_if_match(request))
         warn(request, *view.warnings)
         return await job_response(context, request, view)
 

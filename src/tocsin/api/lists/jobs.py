@@ -26,7 +26,7 @@ from tocsin.api.lists.responses import (
 from tocsin.api.lists.schemas import JobListIn, JobListOut, JobListPauseIn, JobListUpdateIn
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput
-from tocsin.services.common.pauses import read_owed, read_pause_end
+from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.validation import validate_input
 from tocsin.services.lists.jobs import JobList
 from tocsin.services.lists.outcomes import Changed, Outcomes, PauseNote
@@ -72,8 +72,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read(request, JobListPauseIn)
         until = read_pause_end(fields.get("until"), context.now())
         jobs = select(request, fields, dry_run=dry_run)
-        owed, is_bulk = read_owed(fields.get("times")), fields.get("bulk", True)
-        return await respond(request, await jobs.pause(until=until, owed=owed, is_bulk=is_bulk))
+        times = await jobs.jobs.read_times(fields.get("times"), until)
+        is_bulk = fields.get("bulk", True)
+        return await respond(request, await jobs.pause(until=until, times=times, is_bulk=is_bulk))
 
     @app.post(
         f"{PREFIX}:resume",

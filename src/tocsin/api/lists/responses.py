@@ -48,7 +48,9 @@ def render_entries(
             named["pause"] = {"since": format_instant(pause.since), "note": pause.note}
         if isinstance(outcome, Changed):
             entry = {"changed": outcome.is_changed, "warnings": list(outcome.warnings)}
-            owed = {"owes_times": True} if outcome.owes_times else {}
+            owed: dict[str, Any] = {"owes_times": True} if outcome.owes_times else {}
+            if runs := outcome.paused_runs:
+                owed["paused_runs"] = {"first": format_instant(runs.first), "total": runs.total}
             yield {**named, "status": 200, **entry, **owed, field: next(subjects)}
         else:
             response = error_response(budget.shorten(outcome))

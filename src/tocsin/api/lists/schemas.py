@@ -89,6 +89,13 @@ class _EntryOut(TypedDict, total=False):
     ]
 
 
+class PausedRunsOut(TypedDict):
+    """The scheduled runs of a tracked, hourly or rarer job that fall into a pause with an end."""
+
+    first: Instant
+    total: int
+
+
 class ListedJobOut(_EntryOut, total=False):
     """The result for one job of a list."""
 
@@ -96,6 +103,7 @@ class ListedJobOut(_EntryOut, total=False):
     owes_times: Annotated[
         bool, Field(description="The pause includes scheduled times that become undone work.")
     ]
+    paused_runs: PausedRunsOut
 
 
 class ListedMonitorOut(_EntryOut, total=False):

@@ -61,6 +61,8 @@ class ListChange:
     """What to call each name or id that is to be sent."""
     force: bool = True
     is_by_tag: bool = False
+    tagged: frozenset[str] = frozenset()
+    """The ids of all that have the tags, including those that are left out."""
 
     @classmethod
     def select(
@@ -76,10 +78,12 @@ class ListChange:
         dry_run: bool = False,
         yes: bool = False,
         as_json: bool = False,
+        may_be_empty: bool = False,
     ) -> Self:
         """Take the given names, or else show what has the tags and ask for confirmation.
 
-        ``fields`` are those of the request, if they decide what is left out.
+        ``fields`` are those of the request, if they decide what is left out. If that is all, the
+        command ends, unless ``may_be_empty``.
         """
         noun = collection.removesuffix("s")
         if bool(refs) == bool(tags):
@@ -95,6 +99,8 @@ class ListChange:
         # What an update does shows only when it is made.
         expected = {} if action == "update" else change.send(fields or {}, dry_run=True)
         change = change._without_left_out(expected)
+        if may_be_empty and not (change.names or dry_run):
+            return change
         listed = change._describe(" and ".join(tags), tagged, expected)
         if dry_run:
             change._show_dry_run(listed, as_json=as_json)
@@ -111,7 +117,7 @@ class ListChange:
         names = {item["id"]: item["name"] for item in tagged if item["status"] not in ended}
         if len(names) < len(tagged):
             print_note(f"left out: {len(tagged) - len(names):,} completed or cancelled")
-        return replace(self, names=names)
+        return replace(self, names=names, tagged=frozenset(item["id"] for item in tagged))
 
     def _without_left_out(self, expected: Mapping[str, Item]) -> Self:
         """Drop what the server would leave as it is, and say why."""

@@ -85,11 +85,12 @@ class Jobs:
         until: Instant | None = None,
         *,
         note: str | None = None,
-        times: Literal["owed", "skipped"] | None = None,
+        times: Literal["owed", "skipped", "run"] | None = None,
     ) -> Job:
         """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed.
 
         A tracked job's scheduled times in the pause are undone work, unless ``times`` skips them.
+        With ``times="run"`` and an end within a day, the stopped work runs afterwards.
         """
         body = given({"until": until, "note": note, "times": times})
         return Job.of(self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
@@ -131,7 +132,7 @@ class Jobs:
         until: Instant | None = None,
         *,
         note: str | None = None,
-        times: Literal["owed", "skipped"] | None = None,
+        times: Literal["owed", "skipped", "run"] | None = None,
         force: bool = False,
     ) -> SavedJobs:
         """Pause jobs in batches. Without ``force``, paused ones stay as they are.

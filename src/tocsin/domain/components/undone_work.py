@@ -11,6 +11,7 @@ from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.descriptions import describe_period
 from tocsin.domain.periods.state import Period
+from tocsin.domain.periods.tracking import MAX_ENTRIES
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.wording.phrases import format_namespace_option
 
@@ -49,6 +50,20 @@ def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Pr
     return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
 
 
+def full_list_problem(job: Job, now: Millis) -> Problem:
+    """Describe a job whose pause has stopped more work than it can hold."""
+    problem = WORK_DROPPED.problem(
+        job.name,
+        namespace=job.namespace,
+        cause=f"Its pause has stopped more than {MAX_ENTRIES:,} runs, and the oldest of them will "
+        "not run afterwards",
+        remedy="Resume the job as soon as you can. Then run the earlier work with "
+        f"`tocsin jobs repair {job.name} --from TIME{format_namespace_option(job.namespace)}`.",
+        since=now,
+    )
+    return replace(problem, tags=job.spec.tags, timezone=own_timezone(job.spec.schedule))
+
+
 def _format_repair(job: Job, periods: Sequence[Period]) -> str:
     """Return the command that repairs these periods."""
     if all(period.key.is_regular and period.is_repaired_by_range for period in periods):
@@ -78,7 +93,7 @@ def _explain(period: Period) -> str:
     # The usual description names the parents, which a key that is limited to tags may not see.
     if period.reason is Reason.UPSTREAM:
         return "Its run gave up waiting for its parents."
-    if period.owed_since is not None:
+    if period.owed_since is not None and not period.may_be_done:
         return "The job was paused when it was due, and Tocsin will not make up for it by itself."
     return describe_period(period)
 

@@ -279,7 +279,9 @@ def _find_runs_by_hand(history: _History, period: Period) -> Iterator[Doubt]:
         # Deliveries without parameters all look alike, although each stands for another event.
         is_other_event = (run.context or NO_CONTEXT).delivered and not run.is_custom
         is_own = find_trigger_id(run) == key.trigger_id
-        if start < run.fire_time < end and not (is_own or is_other_event):
+        # A repair makes up for a trigger, which was not meant for any work that came after it.
+        asked_at = run.logical_time if run.is_repair else run.fire_time
+        if start < asked_at < end and not (is_own or is_other_event):
             yield Doubt(DoubtKind.RUN_BY_HAND, run.fire_time)
 
 

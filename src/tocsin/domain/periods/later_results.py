@@ -7,10 +7,12 @@ belongs to one of the child's runs.
 
 from typing import NamedTuple
 
+from tocsin.domain.alerts.detection.safety_net import UNPROVEN_TIMES
 from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period, PeriodState, Status, is_frequent
 from tocsin.domain.periods.tracking import tracks_schedule
@@ -54,7 +56,21 @@ def find_later_result(
     if (planned or schedule.next_after(reader.now) or end) >= end and not periods:
         return None
     is_next = planned is not None and not (periods or parent.is_paused)
-    return LaterResult(None, is_next and schedule.count(first, reader.now) < MAX_SKIPS)
+    may_hang = is_next and schedule.count(first, reader.now) >= MAX_SKIPS
+    return LaterResult(None, is_next and not (may_hang or is_crowded_out(reader, parent)))
+
+
+def is_crowded_out(reader: PeriodReader, poll: Job) -> bool:
+    """Whether triggers have kept a poll from its last few times.
+
+    Their successes keep the poll healthy, but start no child. So the child itself has to alert.
+    """
+    keys = list_scheduled_keys(reader, poll, poll.created_at, reader.now, UNPROVEN_TIMES)
+    if poll.is_paused or len(times := [key.time for key in keys]) < UNPROVEN_TIMES:
+        return False
+    triggers = reader.list_triggered_runs(poll, min(times), reader.now)
+    has_several = sum(not run.queued for run in triggers) > 1
+    return has_several and not reader.find_next_runs(poll, min(times), reader.now)
 
 
 def _is_replaceable(reader: PeriodReader, parent: Job, undone: Period) -> bool:

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from msgspec import field
 
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.value import Value
 
 
@@ -47,6 +47,18 @@ class Mark(Value, frozen=True, kw_only=True):
         return self.kind is MarkKind.MOVED and self.at < time
 
 
+class Times(StrEnum):
+    """A person's choice about the work that a pause stops."""
+
+    OWED = "owed"
+    SKIPPED = "skipped"
+    RUN = "run"
+
+
+MAX_HELD: Millis = DAY
+"""The longest pause with ``Times.RUN``. It sends no warning, so it must not be forgotten."""
+
+
 class Pause(NamedTuple):
     """A past or present pause of a job or monitor."""
 
@@ -64,6 +76,9 @@ class Pause(NamedTuple):
     """When to look for further times that are owed; ``None`` if an older node has recorded it."""
     is_bulk: bool | None = False
     """Whether a bulk pause began it; ``None`` if an older node has recorded it."""
+
+    is_held: bool | None = None
+    """Whether it has ``Times.RUN``, until the repair of its work is stored: see ``held_work``."""
 
     def includes(self, time: Millis) -> bool:
         """Whether a scheduled time fell into it."""

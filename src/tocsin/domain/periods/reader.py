@@ -101,6 +101,9 @@ class PeriodReader(Protocol):
     def list_pauses(self, subject_id: str, first: Millis, last: Millis) -> Sequence[Pause]:
         """Return the pauses of a job or monitor that overlap ``[first, last]``."""
 
+    def list_held_pauses(self, job_id: str) -> Sequence[Pause]:
+        """Return a job's pauses whose work is still to be run, oldest first."""
+
     def find_bulk_pauses(self, began: Mapping[str, Millis]) -> set[str]:
         """Of some jobs or monitors with the start of their pause, return those in a bulk pause."""
 

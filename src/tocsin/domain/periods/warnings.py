@@ -215,7 +215,8 @@ def warn_of_staying_cancelled(job: Job, now: Millis) -> list[str]:
 
 def warn_of_longer_pause(reader: PeriodReader, job: Job, former_end: Millis) -> list[str]:
     """Warn if a pause that was to last until ``former_end`` now lists further times."""
-    if any(pause.owed for pause in reader.list_pauses(job.id, MAX_INSTANT, MAX_INSTANT)):
+    pauses = reader.list_pauses(job.id, MAX_INSTANT, MAX_INSTANT)
+    if any(pause.owed and not pause.is_held for pause in pauses):
         with suppress(ValueError):  # An unknown time zone must not fail a stored change.
             first = job.spec.schedule.next_after(max(former_end - 1, reader.now))
             if first and first < (job.paused_until or MAX_INSTANT):

@@ -64,7 +64,7 @@ class _ReviewedChange:
             timer=change.timer,
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
-            owed=change.owed,
+            times=change.times,
             is_bulk=change.is_bulk,
             now=self.now,
             audit=self.audit,
@@ -117,7 +117,7 @@ class JobWriter(AuditedService[WriterStore]):
             limits=self._limits,
             cancel_waiting=write.cancel_waiting,
             closing=write.closing,
-            owed=write.owed,
+            times=write.times,
             is_bulk=write.is_bulk,
             now=write.now,
             audit=write.audit,
@@ -181,10 +181,9 @@ class JobWriter(AuditedService[WriterStore]):
             )
             refuse_repeating_change(change.job, risk)
         entry = self._audit_entry(view.job, change.job, action)
-        if change.owed is not None:
-            times = "owed" if change.owed else "skipped"
+        if change.times is not None:
             fields = entry.after if isinstance(entry.after, dict) else {}
-            entry = structs.replace(entry, after={**fields, "times": times})
+            entry = structs.replace(entry, after={**fields, "times": change.times.value})
         return _ReviewedChange(
             view=view,
             change=change,

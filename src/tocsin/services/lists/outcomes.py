@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from tocsin.domain.errors import REFUSALS, Conflict, TocsinError
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.held_work import PausedRuns
 
 CONCURRENCY = 16
 
@@ -21,6 +22,7 @@ class Changed[T]:
     warnings: Sequence[str] = ()
     owes_times: bool = False
     """Whether the pause of a job includes scheduled times that go on the list of undone work."""
+    paused_runs: PausedRuns | None = None
 
 
 class PauseNote(NamedTuple):

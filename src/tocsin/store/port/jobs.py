@@ -14,6 +14,7 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.health import JobCondition, JobHealth
 from tocsin.domain.jobs.lifecycle import JobChange, JobView, NewJob
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.marks import Times
 from tocsin.domain.value import Value
 from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.page import Cursor, Page
@@ -178,7 +179,7 @@ class JobWrite(Value, frozen=True, kw_only=True):
     timer: Timer | None
     cancel_waiting: Reason | None = None
     closing: Sequence[Execution] = ()
-    owed: bool | None = None
+    times: Times | None = None
     is_bulk: bool = False
     now: Millis
     audit: Sequence[AuditEntry] = ()
@@ -309,7 +310,7 @@ class JobStore(Protocol):
         limits: StorageLimits,
         cancel_waiting: Reason | None = None,
         closing: Sequence[Execution] = (),
-        owed: bool | None = None,
+        times: Times | None = None,
         is_bulk: bool = False,
         now: Millis,
         audit: Sequence[AuditEntry] = (),
@@ -327,8 +328,8 @@ class JobStore(Protocol):
         the change. Without it, ``revise_waiting`` decides what the new definition does to the same
         executions. ``closing`` holds finished executions to insert if absent. A deleted job becomes
         a tombstone and frees its name. Of hundreds of executions, only the oldest are changed at
-        once: see ``continue_change``. ``owed`` is a user's choice for a paused job: whether its
-        scheduled times from now on go on the list of undone work. ``is_bulk`` says that a pause
+        once: see ``continue_change``. ``times`` is a user's choice for a paused job: what becomes
+        of the work that its pause stops from now on. ``is_bulk`` says that a pause
         which begins is a bulk pause.
 
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if

@@ -51,6 +51,8 @@ class PendingWork:
     """When ``check_dependencies`` is next due."""
     resume_at: Millis | None = None
     """When the first pause of a job ends."""
+    held_work: bool = False
+    """Whether ``list_jobs_with_held_work`` has any."""
     backfill_at: Millis | None = None
     """When a running backfill is next to be checked."""
     lease_end_at: Millis | None = None

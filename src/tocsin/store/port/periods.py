@@ -1,6 +1,6 @@
 """The store contract for the state of periods, their marks, and the list of undone work."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol, TypeAlias
 
@@ -108,6 +108,15 @@ class PeriodStore(PeriodReaderStore, Protocol):
         """List the times that paused jobs owe, and expire some old entries.
 
         Returns whether further pauses may be due for this review.
+        """
+
+    async def list_jobs_with_held_work(self) -> Sequence[str]:
+        """Return the ids of the jobs with an ended pause whose work is still to be run."""
+
+    async def release_held_work(self, job_ids: Collection[str], *, now: Millis) -> None:
+        """Record that the repair of some jobs' held work is stored, and warn of what it leaves.
+
+        A job that is paused again keeps its held work.
         """
 
     async def list_undone_warnings(self) -> Sequence[Problem]:

@@ -53,10 +53,21 @@ def find_ignored_triggers(record):
 
 
 def find_unwanted_calls(record):
-    """No call starts for a time that a person has marked, or for one that fell in a pause."""
+    """No call starts for a time that a person has marked, or for one that fell in a pause.
+
+    A pause that holds work runs it, but only afterwards.
+    """
     for call in record.calls:
         is_marked = record.marks.get(call.time, call.started) < call.started
-        if is_marked or record.pause_of(call.time):
+        pause = record.pause_of(call.time)
+        if is_marked or (pause and not (pause.holds and call.started >= pause.end)):
+            yield call.time, call.started
+
+
+def find_early_calls(record):
+    """A child's scheduled time is called only once its parent has succeeded, then or later."""
+    for call in record.calls:
+        if record.job.is_scheduled_at(call.time) and not record.has_input(call.time, call.started):
             yield call.time, call.started
 
 

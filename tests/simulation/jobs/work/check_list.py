@@ -46,6 +46,8 @@ def find_needless_entries(record):
 
 
 def _may_be_listed(record, look, time):
+    if not record.job.is_scheduled_at(time) and record.is_held(time, look.at):
+        return True  # A trigger
     if record.job.listing is Listing.LATEST:
         is_latest = time == record.job.latest_time(look.at)
         return is_latest and not (record.pause_at(look.at) or record.is_made_up_for(time, look.at))

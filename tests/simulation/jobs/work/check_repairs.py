@@ -8,6 +8,9 @@ from tests.simulation.jobs.work.record import CHECK, NOT_DONE, Ending
 MAX_FAILURES = 10
 """A repair stops after so many failed runs in a row."""
 
+RELEASE = 10
+"""Seconds in which the repair of held work has started."""
+
 
 def find_unrepaired_times(record):
     """Each *Not done* entry gets a call before the job is next quiet or repaired."""
@@ -33,7 +36,7 @@ def _has_given_up(calls):
 
 def _is_overtaken(record, repair, time, end):
     """Whether the entry was removed or put in doubt before the repair's run could start."""
-    if record.marks.get(time, inf) <= end:
+    if record.marks.get(time, inf) <= end or not record.has_input(time, end):
         return True
     if record.job.listing is Listing.LATEST and record.job.next_time(time) <= end:
         return True
@@ -53,8 +56,43 @@ def find_unasked_repairs(record):
         if call.is_rerun and call.run not in seen:
             seen.add(call.run)
             repair = record.last_repair(call.started)
-            if not (repair and _may_run(record, repair, call.time)):
+            is_needed = any(_is_awaited(child, call) for child in record.children)
+            is_asked = repair and _may_run(record, repair, call.time)
+            if not (is_asked or is_needed or record.is_held(call.time, call.started)):
                 yield call.time, call.started
+
+
+def _is_awaited(child, call):
+    """Whether a child's repair or held work needs its parent's call, for want of any result."""
+    has_request = child.last_repair(call.started) or child.is_held(call.time, call.started)
+    return has_request and not child.has_input(call.time, call.started)
+
+
+def find_forgotten_held_times(record):
+    """After a pause that holds work, a tracked job's times in it run, or another's latest."""
+    for pause in (pause for pause in record.pauses if pause.holds):
+        look = next((look for look in record.quiet_looks if look.at > pause.end + RELEASE), None)
+        if look is None or any(pause.end < other.start < look.at for other in record.pauses):
+            continue
+        if record.parent and any(one.includes(look.at) for one in record.parent.pauses):
+            continue
+        calls = [call for call in record.calls if pause.end <= call.started <= look.at]
+        times = [time for time in record.job.times(pause.start, pause.end) if pause.includes(time)]
+        is_tracked = record.job.listing is Listing.EVERY
+        for time in () if _has_given_up(calls) else times if is_tracked else times[-1:]:
+            if not (record.calls_for(time, look.at) or _is_excused(record, time, look.at)):
+                yield time, look.at
+
+
+def _is_excused(record, time, until):
+    """Whether a held time is marked, lacks its input, or another call may have done its work."""
+    is_replaced = record.job.listing is not Listing.EVERY and record.job.next_time(time) <= until
+    has_trigger = any(
+        call.ending is not Ending.FAILED and not record.job.is_scheduled_at(call.time)
+        for call in record.later_calls(time, until)
+    )
+    is_marked = record.marks.get(time, inf) <= until
+    return is_marked or is_replaced or has_trigger or not record.has_input(time, until)
 
 
 def _may_run(record, repair, time):

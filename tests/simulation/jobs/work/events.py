@@ -98,6 +98,7 @@ async def _pause_for_a_while(world, rng, jobs):
     """Pause jobs with an end, without one, or with one that the owner does not wait for."""
     seconds, times = _duration(rng), rng.choice([None, None, "skipped"])
     end = rng.choice([None, seconds, seconds + HOUR])
+    times = "run" if end and rng.random() < 0.6 else times
     jobs = [job for job in jobs if world.is_surely_active(job)]
     for job in jobs:
         await person.pause(world, job, seconds=end, times=times)

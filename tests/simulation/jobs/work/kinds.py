@@ -25,12 +25,14 @@ class Job:
     offset: int = 0
     placeholder: str | None = None
     listing: Listing
+    parent: str | None = None
 
     @property
     def definition(self):
         query = f"?for={{{{ {self.placeholder} }}}}" if self.placeholder else ""
         url = f"https://app.example.com/{self.name}{query}"
-        return {"schedule": {"cron": self.cron}, "target": {"url": url}}
+        when = {"after": [self.parent]} if self.parent else {"schedule": {"cron": self.cron}}
+        return when | {"target": {"url": url}}
 
     @property
     def is_poll(self):
@@ -79,4 +81,9 @@ DATED = (
     Job(name="nightly-time", **_NIGHTLY, placeholder="fire_time", listing=Listing.EVERY),
     Job(name="nightly-date", **_NIGHTLY, placeholder="fire_date", listing=Listing.EVERY),
 )
-JOBS = {job.name: job for job in (*FREQUENT, *PLAIN, *DATED)}
+_AFTER_POLL = {**_FIVE_MINUTES, "parent": "poll"}
+CHILDREN = (
+    Job(name="child", **_AFTER_POLL, listing=Listing.NONE),
+    Job(name="child-time", **_AFTER_POLL, placeholder="fire_time", listing=Listing.EVERY),
+)
+JOBS = {job.name: job for job in (*FREQUENT, *PLAIN, *DATED, *CHILDREN)}

@@ -15,9 +15,11 @@ CHECKS = {
     "trigger doubles a retry": check_calls.find_doubled_triggers,
     "trigger ignored": check_calls.find_ignored_triggers,
     "unwanted call": check_calls.find_unwanted_calls,
+    "call before the parent's": check_calls.find_early_calls,
     "never quiet": check_calls.find_endless_work,
     "repair leaves Not done": check_repairs.find_unrepaired_times,
     "repair runs too much": check_repairs.find_unasked_repairs,
+    "held time not run": check_repairs.find_forgotten_held_times,
     "repair does not name Check": check_repairs.find_unnamed_checks,
 }
 

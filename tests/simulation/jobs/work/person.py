@@ -15,7 +15,7 @@ async def pause(world, job, *, seconds=None, times=None):
     body = {name: value for name, value in body.items() if value}
     world.log(f"{job.name}: PAUSE", body)
     paused = await world.api("POST", f"/jobs/{job.name}/pause", body)
-    found = Pause(start=world.time, skips_times=times == "skipped")
+    found = Pause(start=world.time, skips_times=times == "skipped", holds=times == "run")
     if seconds:
         found.end = from_rfc3339(paused["paused_until"])
     world.records[job.name].pauses.append(found)
@@ -42,14 +42,20 @@ async def mark(world, job, status, period):
 async def repair(world, job):
     """Do what ``tocsin jobs repair JOB`` does, unless the last repair is still in progress."""
     await world.update_repairing()
-    if job.name in world.repairing:
+    record = world.records[job.name]
+    if world.repairing & {one.job.name for one in (record, record.parent, *record.children) if one}:
         return
-    shown = Look(at=world.time, entries=(await world.read_list())[job.name])
+    entries, at = await world.read_list(), world.time
     started = await world.api("POST", f"/jobs/{job.name}/repairs", {"from": None, "to": None})
-    left = frozenset(from_rfc3339(entry["period"]["fire_time"]) for entry in started["remaining"])
-    world.log(f"{job.name}: REPAIR takes {started['total']}, and names {len(left)} as left")
-    world.records[job.name].repairs.append(Repair(shown=shown, named_checks=left))
-    world.repairing.add(job.name)
+    world.log(
+        f"{job.name}: REPAIR takes {started['total']}, and leaves {started['remaining_total']}"
+    )
+    for member in (record, *record.children):
+        name = member.job.name
+        left = (one["period"] for one in started["remaining"] if one["job_name"] == name)
+        named = frozenset(from_rfc3339(period["fire_time"]) for period in left)
+        member.repairs.append(Repair(shown=Look(at=at, entries=entries[name]), named_checks=named))
+    world.repairing.update(step["job_name"] for step in started["steps"])
 
 
 async def repair_all(world):

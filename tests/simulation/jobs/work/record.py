@@ -48,6 +48,8 @@ class Pause:
     start: float
     end: float = inf
     skips_times: bool = False
+    holds: bool = False
+    """Whether its work is to run afterwards."""
 
     def includes(self, time):
         return self.start <= time < self.end
@@ -89,6 +91,8 @@ class Record:
     marks: dict[float, float] = field(default_factory=dict)
     """When the person marked each time as done or skipped."""
     crashes: list[float] = field(default_factory=list)
+    parent: Record | None = field(default=None, repr=False)
+    children: list[Record] = field(default_factory=list, repr=False)
 
     @property
     def quiet_looks(self):
@@ -116,6 +120,33 @@ class Record:
     def pause_of(self, time):
         """Return the pause that keeps a time from running. None does so for a trigger."""
         return self.pause_at(time) if self.job.is_scheduled_at(time) else None
+
+    def is_held(self, time, until):
+        """Whether a pause that holds work, and had begun by ``until``, may have stopped a time.
+
+        It has not if the time was on the list before it, or if a call for it had succeeded.
+        """
+        return any(
+            pause.holds
+            and time < pause.end
+            and pause.start <= until
+            and (pause.includes(time) or not self._had_ended(time, pause.start))
+            for pause in self.pauses
+        )
+
+    def _had_ended(self, time, at):
+        repair = self.last_repair(at)
+        looks = [look for look in self.quiet_looks if time < look.at <= at]
+        is_rerun = repair is not None and not any(look.at > repair.at for look in looks)
+        return bool(looks) and not is_rerun
+
+    def has_input(self, time, until):
+        """Whether the job's parent, if any, has a success or a mark that counts for a time."""
+        if (parent := self.parent) is None:
+            return True
+        calls = (call for call in parent.calls if parent.job.is_scheduled_at(call.time))
+        ends = [call.ended for call in calls if call.time >= time and call.ending is Ending.OK]
+        return min([parent.marks.get(time, inf), *ends]) <= until
 
     def is_settled_by_person(self, time, until):
         pause = self.pause_of(time)

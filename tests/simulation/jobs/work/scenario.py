@@ -3,7 +3,7 @@
 import random
 
 from tests.simulation.jobs.work import events, person
-from tests.simulation.jobs.work.kinds import DATED, FREQUENT, NIGHT, PLAIN
+from tests.simulation.jobs.work.kinds import CHILDREN, DATED, FREQUENT, JOBS, NIGHT, PLAIN
 from tests.simulation.jobs.work.record import CLAIM_HORIZON
 from tests.simulation.jobs.work.world import World
 from tests.support.stories.clock import DAY, HOUR, MINUTE
@@ -34,6 +34,9 @@ def run_seed(seed, store="sqlite"):
     if seed % 4 == 3:
         jobs = [*PLAIN, rng.choice(DATED)]
         start, nights = NIGHT - HOUR - 7 * MINUTE, 2
+    elif seed % 4 == 1:
+        jobs = [JOBS["poll"], rng.choice([*CHILDREN, CHILDREN[1]]), rng.choice(PLAIN)]
+        start, nights = NIGHT - 22 * MINUTE, 1
     else:
         jobs = [rng.choice(FREQUENT), rng.choice(PLAIN), rng.choice(DATED)]
         start, nights = NIGHT - 22 * MINUTE, 1

@@ -45,8 +45,8 @@ def repairs(shown=None, *, names_it=True, is_bulk=False):
     return [Repair(shown=look, is_bulk=is_bulk, named_checks=frozenset([T] if names_it else []))]
 
 
-def paused(start, end, *, skips_times=False):
-    return [Pause(start=T + start, end=T + end, skips_times=skips_times)]
+def paused(start, end, **choice):
+    return [Pause(start=T + start, end=T + end, **choice)]
 
 
 BROKEN = {
@@ -86,6 +86,18 @@ BROKEN = {
     ),
     "no call follows a trigger": (story("nightly", call(), triggers=[50]), "trigger ignored"),
     "a marked time is retried": (story("export", FAILED, RETRY, marks={T: T + 9}), "unwanted call"),
+    "a held time runs in its pause": (
+        story("export", RETRY, pauses=paused(-9, 90, holds=True)),
+        "unwanted call",
+    ),
+    "a held time is only listed": (
+        story("export", listed=CHECK, pauses=paused(-9, 9, holds=True)),
+        "held time not run",
+    ),
+    "a child runs after a failed poll": (
+        story("child-time", RETRY, parent=story("poll", FAILED)),
+        "call before the parent's",
+    ),
     "a paused time runs": (story("export", RETRY, pauses=paused(-9, 9)), "unwanted call"),
     "a run never ends": (story("export", is_quiet=False), "never quiet"),
     "a repair makes no call": (

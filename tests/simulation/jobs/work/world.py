@@ -48,7 +48,10 @@ class World(Installation):
 
     async def create(self, job):
         await self.api("PUT", f"/jobs/{job.name}", job.definition)
-        self.records[job.name] = Record(job=job, created=self.time)
+        parent = self.records.get(job.parent)
+        self.records[job.name] = Record(job=job, created=self.time, parent=parent)
+        if parent:
+            parent.children.append(self.records[job.name])
 
     def is_surely_active(self, job):
         """Whether a job has no pause, not even one whose end the node has yet to notice."""
@@ -149,6 +152,8 @@ class World(Installation):
         return entries
 
     async def update_repairing(self):
+        held = (name for name, own in self.records.items() if any(one.holds for one in own.pauses))
+        self.repairing.update(held)  # The end of such a pause starts a repair.
         for name in sorted(self.repairing):
             repairs = (await self.api("GET", f"/jobs/{name}/backfills"))["items"]
             if not any(repair["state"] == "running" for repair in repairs):

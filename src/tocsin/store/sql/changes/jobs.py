@@ -23,6 +23,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
 from tocsin.domain.periods.effects import Effect, apply_skip
+from tocsin.domain.periods.marks import Times
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import JobWrite, Rebase, name_taken_problem
@@ -117,7 +118,7 @@ def change_job(
     limits: StorageLimits,
     cancel_waiting: Reason | None = None,
     closing: Sequence[Execution] = (),
-    owed: bool | None = None,
+    times: Times | None = None,
     is_bulk: bool = False,
     now: Millis,
     audit: Sequence[AuditEntry] = (),
@@ -131,7 +132,7 @@ def change_job(
         timer=timer,
         cancel_waiting=cancel_waiting,
         closing=closing,
-        owed=owed,
+        times=times,
         is_bulk=is_bulk,
         now=now,
         audit=audit,
@@ -323,12 +324,12 @@ def _revise_periods(tx: Transaction, edits: Sequence[_Edit]) -> None:
 def _record_status(tx: Transaction, edit: _Edit) -> None:
     job, before, write, now = edit.job, edit.before, edit.write, edit.write.now
     if job.status is JobStatus.PAUSED and before.status is JobStatus.PAUSED:
-        continue_pause(tx, job, now, owed=write.owed)
+        continue_pause(tx, job, now, times=write.times)
     elif job.status is JobStatus.PAUSED:
         by_rule = any(pausing_rule(entry.actor) for entry in write.audit)
         # The pause was planned a moment ago, and no run records a time that has passed since.
         began_at = min(now, job.updated_at)
-        begin_pause(tx, job, began_at, by_rule=by_rule, owed=write.owed, is_bulk=write.is_bulk)
+        begin_pause(tx, job, began_at, by_rule=by_rule, times=write.times, is_bulk=write.is_bulk)
     elif before.status is JobStatus.PAUSED:
         finish_pause(tx, job, edit.old.paused_until, now)
     if job.status is JobStatus.DELETED:

@@ -28,6 +28,7 @@ from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, monitors, watches
 from tocsin.store.sql.nodes.formats import STORED_FORMAT
 from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.operations.rows import HAS_OPERATIONS
+from tocsin.store.sql.periods.marks import ENDED_HELD
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.secrets.tables import secrets
 
@@ -51,6 +52,7 @@ _ALL = NEXT_ALARM.add_columns(
     select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
     select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
     select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
+    ENDED_HELD.limit(1).scalar_subquery().label("held"),
     select(func.min(parent_waits.c.check_at)).scalar_subquery().label("wait"),
     select_minimum(job_parents.c.stale_since, STALE).scalar_subquery().label("stale"),
     select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
@@ -94,6 +96,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         deferred_at=found.deferred,
         dependencies_at=now if found.stale is not None else found.wait,
         resume_at=found.resume,
+        held_work=found.held is not None,
         backfill_at=found.backfill,
         lease_end_at=lease_end_at,
         format=found.format,

@@ -66,7 +66,12 @@ from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_o
 from tocsin.store.sql.nodes.formats import load_format, load_upgrade_time
 from tocsin.store.sql.periods.entries import list_entry_keys, list_keys_of_jobs, load_latest_entries
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
-from tocsin.store.sql.periods.marks import load_marks, load_pauses, load_present_pauses
+from tocsin.store.sql.periods.marks import (
+    load_held_pauses,
+    load_marks,
+    load_pauses,
+    load_present_pauses,
+)
 from tocsin.store.sql.periods.past_schedules import load_past_schedules_of_jobs
 from tocsin.store.sql.periods.summaries import UNKNOWN, JobSummary, load_summaries
 from tocsin.store.sql.runners.rows import load_namespace_runners
@@ -243,6 +248,10 @@ class SqlPeriodReader(PeriodReader):
     @override
     def list_pauses(self, subject_id: str, first: Millis, last: Millis) -> Sequence[Pause]:
         return load_pauses(self._conn, subject_id, first, last)
+
+    @override
+    def list_held_pauses(self, job_id: str) -> Sequence[Pause]:
+        return load_held_pauses(self._conn, job_id)
 
     @override
     def find_bulk_pauses(self, began: Mapping[str, Millis]) -> set[str]:

@@ -27,8 +27,10 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.nodes.formats import load_upgrade_time
 from tocsin.store.sql.periods import entries
+from tocsin.store.sql.periods.marks import list_jobs_with_held_work
 from tocsin.store.sql.periods.reader import SqlPeriodReader
 from tocsin.store.sql.periods.tables import undone_warnings
+from tocsin.store.sql.results.held_work import release_held_work
 from tocsin.store.sql.results.undone_work import WARNING, review_list
 
 _WARNINGS = select(undone_warnings.c.problem)
@@ -42,6 +44,8 @@ class SqlPeriods(StoreBase, PeriodStore):
         return await self._db.read(lambda conn: read(SqlPeriodReader(conn, self._cache, now)))
 
     mark_periods = write_method(mark_periods)
+    list_jobs_with_held_work = read_method(list_jobs_with_held_work)
+    release_held_work = write_method(release_held_work)
     review_undone = write_method(review_list)
     list_undone_jobs = read_method(entries.list_jobs)
     count_undone = read_method(entries.count_entries)

@@ -24,8 +24,11 @@ past_pauses = Table(
     Column("owed", Boolean),
     Column("review_at", BigInteger),
     Column("is_bulk", Boolean),
+    Column("is_held", Boolean),
     sqlite_with_rowid=False,
 )
+HELD = "is_held"
+partial_index("past_pauses_held", past_pauses.c.ended_at, past_pauses.c.subject_id, where=HELD)
 
 # The latest mark of each period. `subject_id` is that of a job or a monitor.
 period_marks = Table(

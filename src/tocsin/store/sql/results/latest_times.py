@@ -4,7 +4,7 @@
 2. The entry of a job that has become tracked turns into an ordinary one.
 3. A later success without parameters or a body removes the entry.
 4. The latest time replaces the entry once it has a result.
-5. A new entry causes a warning only if a pause has just caused it.
+5. A new entry causes a warning only if a pause has just caused it, and does not hold its work.
 
 An ordinary success runs no statement here while no job has such an entry, and otherwise a batch of
 successes runs one.
@@ -66,7 +66,8 @@ def update_latest_entries(tx: Transaction) -> None:
     entries.replace_latest_entries(conn, removed, added, now)
     withdraw_warnings(conn, settled)
     for job, period in added:
-        if _is_stopped_by_this_pause(tx, job, period, runs[job.id]):
+        is_stopped = _is_stopped_by_this_pause(tx, job, period, runs[job.id])
+        if is_stopped and not reader.list_held_pauses(job.id):
             tx.periods.warnings[job.id] = dropped_work_problem(job, [period], now)
 
 

@@ -1,0 +1,127 @@
+"""Planning the repair that follows a pause with ``times: run``: see ``periods.held_work``.
+
+1. It runs the stopped entries, and the latest stopped time of an untracked job.
+2. It leaves what a call may have done, and repeats no failure, because nobody has chosen that.
+3. Linked jobs that have resumed share one repair, which orders them.
+4. It waits for a running backfill, and for the held work of the jobs before it.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from tocsin.domain.backfills.bulk import find_objection, list_linked_jobs
+from tocsin.domain.backfills.repair import AcceptsInput, RepairPlan, plan_repair_of_entries
+from tocsin.domain.backfills.selection import MAX_DOWNSTREAM, Selection
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.chains import find_descendants
+from tocsin.domain.periods.held_work import list_stopped_entries, was_stopped
+from tocsin.domain.periods.latest_time import find_latest_time, is_latest_missing
+from tocsin.domain.periods.marks import Pause
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period
+from tocsin.domain.periods.tracking import Entry, tracks_schedule
+
+_NOTHING = RepairPlan(steps=(), leftovers=())
+
+
+class HeldRepair(NamedTuple):
+    """The repair for the ended pauses of some linked jobs."""
+
+    jobs: Sequence[Job] = ()
+    plan: RepairPlan = _NOTHING
+
+
+def plan_held_repair(
+    reader: PeriodReader, job: Job, accepts_input: AcceptsInput, busy: Collection[str]
+) -> HeldRepair | None:
+    """Plan the repair of a job's held work; ``None`` while it has to wait.
+
+    ``busy`` are the ids of the jobs that have a running backfill.
+    """
+    linked = list_linked_jobs(reader, job)
+    held = {member.id: reader.list_held_pauses(member.id) for member in linked}
+    free = {one.id for one in linked if held[one.id] and _is_free(reader, one, held[one.id], busy)}
+    ready = [one for one in linked if one.id in free and not _is_behind(reader, one, free)]
+    if job not in ready:
+        return None
+    entries = [entry for one in ready for entry in _select_work(reader, one, held[one.id])]
+    try:
+        plan = plan_repair_of_entries(reader, job, accepts_input, entries) if entries else _NOTHING
+    except InvalidInput:  # The chain is too large for one repair, so its work stays listed.
+        plan = _NOTHING
+    return HeldRepair(ready, replace(plan, steps=_omit_failures(plan.steps, entries)))
+
+
+def _is_free(reader: PeriodReader, job: Job, held: Sequence[Pause], busy: Collection[str]) -> bool:
+    """Whether a job has resumed, and has no backfill and no trigger that may do its held work."""
+    if job.is_paused or job.id in busy:
+        return False
+    if job.spec.schedule.is_on_demand:
+        return True
+    triggers = reader.list_triggered_runs(job, held[0].began_at, held[-1].ended_at or reader.now)
+    return not any(run.live for run in triggers)
+
+
+def _is_behind(reader: PeriodReader, job: Job, free: Collection[str]) -> bool:
+    """Whether an ancestor is being repaired, or has held work that cannot be repaired yet."""
+    members, seen = [job], {job.id}
+    for member in members:  # The list grows.
+        for parent in (link.subject for link in reader.list_parents(member)):
+            if isinstance(parent, Job) and parent.id not in seen:
+                is_held = parent.id not in free and reader.list_held_pauses(parent.id)
+                if is_held or reader.find_running_repair(parent):
+                    return True
+                seen.add(parent.id)
+                members.append(parent)
+    return False
+
+
+def _select_work(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> Iterator[Entry]:
+    for period in list_stopped_entries(reader, job, held):
+        is_latest = period.key == reader.find_latest_entry(job)
+        objection = find_objection(reader, job, period, repeat_uncertain=True)
+        if _is_untouched(period) and not (is_latest or objection):
+            yield Entry(job, period)
+    if tracks_schedule(reader, job) or not (key := find_latest_time(reader, job, reader.now)):
+        return
+    period = reader.load_periods(job, [key])[key]
+    is_stopped = was_stopped(period, held) and _is_untouched(period)
+    if is_stopped and is_latest_missing(reader, job, period):
+        yield Entry(job, period)
+        yield from _list_skipped_followers(reader, job, period)
+
+
+def _is_untouched(period: Period) -> bool:
+    """Whether only the pause stands between a period and its run."""
+    return period.reason in {Reason.PAUSED, Cause.NO_RUN} and not period.may_be_done
+
+
+def _list_skipped_followers(reader: PeriodReader, poll: Job, period: Period) -> Iterator[Entry]:
+    """Yield the periods that were skipped for want of the result that a poll is about to give."""
+    for child, _ in (find_descendants(reader, poll, MAX_DOWNSTREAM) or ())[1:]:
+        own = reader.load_periods(child, [period.key])[period.key]
+        if own.reason is Reason.PARENT_SKIPPED:
+            yield Entry(child, own)
+
+
+def _omit_failures(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Selection]:
+    """Leave out the periods of parents that a repair adds, if they have made a call."""
+    chosen = {(job.id, period.key) for job, period in held}
+    kept: dict[str, Selection] = {}
+    for step in steps:
+        wanted = [
+            period
+            for period in step.wanted
+            if (step.job.id, period.key) in chosen or not any(run.attempts for run in period.runs)
+        ]
+        if wanted:
+            kept[step.job.id] = replace(
+                step,
+                wanted=wanted,
+                scheduled=[period.key.time for period in wanted],
+                parent_ids=tuple(key for key in step.parent_ids if key in kept),
+            )
+    return list(kept.values())

@@ -1,0 +1,41 @@
+"""Ending the hold on the work that a pause with ``times: run`` has stopped."""
+
+from collections.abc import Collection
+
+from sqlalchemy import select
+
+from tocsin.domain.components.undone_work import dropped_work_problem
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.held_work import list_stopped_entries
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.periods.marks import release_pauses
+from tocsin.store.sql.periods.reader import read_periods_in
+
+_LOCK_JOBS = select(jobs.c.id).where(in_ids(jobs.c.id)).order_by(jobs.c.id).with_for_update()
+
+
+def release_held_work(tx: Transaction, job_ids: Collection[str], *, now: Millis) -> None:
+    """Implement ``PeriodStore.release_held_work``."""
+    tx.conn.execute(_LOCK_JOBS, {"ids": sorted(job_ids)})
+    found = load_jobs(tx.conn, tx.cache, job_ids)
+    for job_id in job_ids:
+        if (job := found.get(job_id)) is None:
+            release_pauses(tx.conn, job_id)
+        elif not job.is_paused:  # Otherwise a new pause has taken the work over.
+            stop_holding(tx, job, now)
+
+
+def stop_holding(tx: Transaction, job: Job, now: Millis) -> None:
+    """Leave a job's held work to its running repair, and warn of the rest."""
+    reader = read_periods_in(tx, now)
+    if not (held := reader.list_held_pauses(job.id)):
+        return
+    repair = reader.find_running_repair(job)
+    stopped = list_stopped_entries(reader, job, held)
+    if left := [period for period in stopped if not (repair and repair.will_run(period.key))]:
+        tx.periods.warnings[job.id] = dropped_work_problem(job, left, now)
+    release_pauses(tx.conn, job.id)
