@@ -214,6 +214,24 @@ def test_resuming_offers_the_deliveries_that_the_pause_dropped(look, node, defin
     assert done["deploy"] == ["1", "2", "3"]
 
 
+def test_a_pause_with_an_end_names_its_runs_and_can_run_them_afterwards(look, node, define):
+    node.create([define("vacuum", "{{ fire_time }}", schedule={"every": "1h"})])
+    page = look.open("/jobs/vacuum")
+    page.get_by_role("button", name="More").tap()
+    page.get_by_role("menuitem", name="Pause until…").tap()
+    field, dialog = page.get_by_label("Date and time"), page.get_by_role("dialog")
+    end = page.evaluate("new Date(Date.now() + 150 * 60_000).toLocaleString('sv')")
+    field.fill(end[:16].replace(" ", "T"))
+    dialog.get_by_role("button", name="Pause").tap()
+    expect(dialog.get_by_role("radio", name="Decide later")).to_be_checked()
+    expect(dialog.last).to_contain_text(re.compile("vacuum at .* and 1 more time"))
+    dialog.get_by_role("radio", name="Run them afterwards").check()
+    dialog.get_by_role("button", name="Pause").tap()
+    expect(page.get_by_test_id("paused-until")).to_contain_text("Resumes")
+    assert node.get("/audit", action="job.pause", limit=1)["items"][0]["after"]["times"] == "run"
+    node.post("/jobs/vacuum/cancel", expect=200)
+
+
 @pytest.mark.exhaustive
 def test_a_pause_asks_about_its_times_and_resuming_offers_to_run_them(look, node, define, done):
     fields = {"schedule": {"every": "2s"}, "track": "every", "overlap": "allow"}

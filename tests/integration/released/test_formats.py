@@ -155,6 +155,15 @@ async def test_a_feature_is_rejected_until_the_format_is_raised(api, introduce, 
     assert is_created(feature.resource, response), response.text
 
 
+async def test_a_pause_holds_work_only_once_no_node_would_drop_it(api):
+    await api.create(name="bill")
+    await begin_upgrade(api)
+    path, body = "/api/v1/jobs/bill/pause", {"until": "40m", "times": "run"}
+    assert "times" in rejected_fields(await api.client.post(path, json=body))
+    await finish_upgrade(api)
+    await api.ask("POST", path, json=body)
+
+
 async def test_every_feature_of_the_previous_format_is_accepted_during_the_upgrade(api):
     await begin_upgrade(api)
     new = {(feature.resource, feature.selector) for feature in FEATURES}

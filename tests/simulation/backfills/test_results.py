@@ -6,6 +6,7 @@ from itertools import pairwise
 import pytest
 
 from tests.simulation.backfills.site import ALERT_WITHIN, EVERY_STORE, simulate
+from tests.support.store.statement_counts import count_statements
 from tests.support.stories.clock import HOUR, MINUTE
 
 CHAIN = ("dump", "verify", "upload")
@@ -72,6 +73,23 @@ def test_each_result_wakes_the_next_job_of_a_triggered_chain(store):
         assert max(gaps) < 0.2  # Of virtual time, in which a poll takes a second.
 
     simulate(story, store, poll_interval="1s")
+
+
+@pytest.mark.slow
+def test_the_statements_of_a_triggered_chain_grow_linearly():
+    async def story(site):
+        site.duration, totals = 0, []
+        for length in (5, 30):
+            names = [f"of-{length}-{number}" for number in range(length)]
+            await build(site, names)
+            with count_statements() as counts:
+                await site.api("POST", f"/jobs/{names[0]}/chain/trigger")
+                while not site.periods(names[-1]):
+                    await asyncio.sleep(0.05)
+            totals.append(counts.total() / length)
+        assert totals[1] < 1.2 * totals[0], totals
+
+    simulate(story, poll_interval="1s")
 
 
 def test_a_waiting_child_is_not_checked_while_its_parent_runs(monkeypatch):

@@ -101,6 +101,7 @@ def test_nine_jobs_that_are_held_for_40_minutes_do_all_their_work_once(end, stor
         await shop.until(ENDS - 4 * MINUTE)
         assert [shop.work(name) for name in shop.names] == [[]] * 9
         assert {"deploy", "dated", "export", "reminder"} <= set(await shop.listed())
+        assert all(item["held"] for item in (await shop.api("GET", "/undone"))["items"])
         assert (await shop.api("GET", "/attention"))["items"] == []
         await end(shop)
         await shop.until(ENDS + 4 * MINUTE)

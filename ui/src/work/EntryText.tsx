@@ -7,7 +7,7 @@ import "./work.css";
 
 /** A period's time, status and reason, or those of the times that a pause has left owed. */
 export function EntryText({
-  entry: { period, timezone, range },
+  entry: { period, timezone, range, held },
   brief = false,
 }: {
   entry: UndoneOut;
@@ -27,6 +27,7 @@ export function EntryText({
         {range
           ? `The job was paused for ${count(range.count, "run")}. No call was made.`
           : !brief && describePeriod(period)}{" "}
+        {held && "It runs after the pause. "}
         {formatParams(period)}
       </span>
     </span>

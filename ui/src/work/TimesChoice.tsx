@@ -50,7 +50,7 @@ export function TimesChoice({ expected, until, value, onChange }: Props) {
           <Radio
             value="run"
             label="Run them afterwards"
-            description="So do the triggers and deliveries that the pause stops."
+            description="Stopped triggers and deliveries run too."
           />
         )}
         <Radio value="skipped" label="Skip them" description="They are not wanted." />

@@ -35,7 +35,7 @@ export async function offerRepair(resumed: readonly Named[]): Promise<void> {
   const ids = new Set(resumed.map(({ id }) => id));
   const job = resumed.length === 1 ? resumed[0]?.id : undefined;
   const { items } = await readAll((page) => listUndone({ job, ...page })).catch(() => NO_ENTRIES);
-  const undone = items.filter((entry) => ids.has(entry.job_id));
+  const undone = items.filter((entry) => ids.has(entry.job_id) && !entry.held);
   const owed = undone.filter(({ period }) => period.owed);
   const withWork = new Set(undone.map((entry) => entry.job_id));
   const jobs = resumed.filter(({ id }) => withWork.has(id));

@@ -49,6 +49,9 @@ class UndoneOut(PeriodOfJobOut):
     """An entry, or with `ranges` several."""
 
     range: NotRequired[OwedRangeOut]
+    held: NotRequired[
+        Annotated[bool, Field(description="A pause has stopped it, and it will run by itself.")]
+    ]
 
 
 class UndoneList(TypedDict):
@@ -83,6 +86,8 @@ def _item_json(entry: Entry, page: UndonePage) -> UndoneOut:
             "count": owed.periods,
             "description": describe_range(owed, entry.period.former_timezone or item["timezone"]),
         }
+    if entry.period.key in page.held[entry.job.id]:
+        item["held"] = True
     return item
 
 

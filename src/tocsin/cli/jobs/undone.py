@@ -21,6 +21,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.jobs.periods import count_periods, print_periods
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.operations import NEWEST_NOTE
+from tocsin.domain.wording.phrases import list_names
 
 MANY_JOBS = 5
 
@@ -56,7 +57,14 @@ def undone(
     print_line(f"undone work: {count_periods(counts['total']) if listed else 'none'}")
     if listed:
         print_entries(listed)
-        print_remedies(listed)
+        if held := dict.fromkeys(entry["job_name"] for entry in listed if entry.get("held")):
+            print_line("")
+            console().print(
+                f"After the pause, Tocsin runs the held work of {list_names(list(held))}.",
+                markup=False,
+            )
+        if others := [entry for entry in listed if not entry.get("held")]:
+            print_remedies(others)
     if sum(entry.get("range", {"count": 1})["count"] for entry in listed) < counts["total"]:
         print_note(NEWEST_NOTE.format(limit))
     if expired := counts["expired"]:

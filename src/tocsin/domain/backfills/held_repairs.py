@@ -17,11 +17,11 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.chains import find_descendants
-from tocsin.domain.periods.held_work import list_stopped_entries, was_stopped
+from tocsin.domain.periods.held_work import is_untouched, list_stopped_entries, was_stopped
 from tocsin.domain.periods.latest_time import find_latest_time, is_latest_missing
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, Period
+from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import Entry, tracks_schedule
 
 _NOTHING = RepairPlan(steps=(), leftovers=())
@@ -83,20 +83,15 @@ def _select_work(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> Itera
     for period in list_stopped_entries(reader, job, held):
         is_latest = period.key == reader.find_latest_entry(job)
         objection = find_objection(reader, job, period, repeat_uncertain=True)
-        if _is_untouched(period) and not (is_latest or objection):
+        if is_untouched(period) and not (is_latest or objection):
             yield Entry(job, period)
     if tracks_schedule(reader, job) or not (key := find_latest_time(reader, job, reader.now)):
         return
     period = reader.load_periods(job, [key])[key]
-    is_stopped = was_stopped(period, held) and _is_untouched(period)
+    is_stopped = was_stopped(period, held) and is_untouched(period)
     if is_stopped and is_latest_missing(reader, job, period):
         yield Entry(job, period)
         yield from _list_skipped_followers(reader, job, period)
-
-
-def _is_untouched(period: Period) -> bool:
-    """Whether only the pause stands between a period and its run."""
-    return period.reason in {Reason.PAUSED, Cause.NO_RUN} and not period.may_be_done
 
 
 def _list_skipped_followers(reader: PeriodReader, poll: Job, period: Period) -> Iterator[Entry]:

@@ -7,15 +7,16 @@ For example, a pause from 01:50 to 02:30 stops a nightly backup at 02:00, 40 run
 deliveries. At 02:30, the backup runs, the poll runs once, and both deliveries run in their order.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Period, is_frequent
+from tocsin.domain.periods.state import Cause, Period, is_frequent
 from tocsin.domain.schedule import Schedule
 
 
@@ -45,6 +46,23 @@ def was_stopped(period: Period, held: Sequence[Pause]) -> bool:
     # A job stays paused for a moment after the end of its pause, so there is no upper bound.
     ends = [run.finished_at or 0 for run in period.runs if run.reason is Reason.PAUSED]
     return any(pause.began_at <= end for pause in held for end in ends)
+
+
+def is_untouched(period: Period) -> bool:
+    """Whether only a pause stands between a period and its run."""
+    return period.reason in {Reason.PAUSED, Cause.NO_RUN} and not period.may_be_done
+
+
+def select_held(reader: PeriodReader, job: Job, periods: Iterable[Period]) -> set[PeriodKey]:
+    """Return those of a job's entries that a pause has stopped, and that will run by themselves."""
+    if not (stopped := list(filter(is_untouched, periods))):
+        return set()
+    held, repair = reader.list_held_pauses(job.id), reader.find_running_repair(job)
+    return {
+        period.key
+        for period in stopped
+        if was_stopped(period, held) or (repair and repair.will_run(period.key))
+    }
 
 
 def is_stopped_request(job: Job, period: Period) -> bool:

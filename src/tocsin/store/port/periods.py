@@ -49,6 +49,8 @@ class UndonePage(NamedTuple):
     total: UndoneCount
     ranges: Mapping[str, Mapping[PeriodKey, OwedRange]]
     """If the query asks for them, the ranges that entries stand for, by job id and period."""
+    held: Mapping[str, Collection[PeriodKey]]
+    """By job id, the entries that a pause has stopped, and that will run by themselves."""
     complete_since: Millis = 0
     """Work that ended earlier may be missing, because versions before 0.6.0 listed less."""
 

@@ -8,6 +8,7 @@ from sqlalchemy import Connection, delete, select
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.held_work import select_held
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.tracking import Entry
@@ -66,6 +67,7 @@ class SqlPeriods(StoreBase, PeriodStore):
             tuple(rows[-2]) if len(rows) > query.limit else None,
             entries.count_entries(conn, query),
             {job_id: entries.load_ranges(conn, job_id) for job_id in jobs if query.ranges},
+            {key: select_held(reader, job, periods[key].values()) for key, job in jobs.items()},
             load_upgrade_time(conn, 7),
         )
 
