@@ -206,7 +206,7 @@ class ChainStep:
     handles: str | None
     """For a failure handler, the name of the job that has failed."""
     result: str | None = None
-    """That of its run, once it has ended: ``succeeded``, ``failed`` or ``skipped``."""
+    """``succeeded``, ``failed``, ``skipped``, or ``waiting`` for somebody to act."""
 
 
 @dataclass(frozen=True, kw_only=True)

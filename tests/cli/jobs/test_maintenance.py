@@ -61,6 +61,18 @@ def test_held_work_needs_an_end_within_a_day(shell, target, until):
     assert json.loads(shell.run("jobs", "show", "vacuum", "--json"))["status"] == "active"
 
 
+def test_a_resume_asks_nothing_about_held_work(shell, target, monkeypatch):
+    shell.run("jobs", "update", "sync", "--every", "1s", "--track", "every")
+    target.may_end.set()
+    assert "runs afterwards" in shell.run(
+        "jobs", "pause", "sync", "--until", "5m", "--times", "run"
+    )
+    wait_until(lambda: "check" in shell.run("jobs", "periods", "sync"), "a time passes")
+    answer(monkeypatch)
+    assert "undone" not in shell.run("jobs", "resume", "sync")
+    wait_until(lambda: "none" in shell.run("undone", "sync"), "the held work has run")
+
+
 @pytest.mark.parametrize("is_repeated", [False, True], ids=["at once", "a second time"])
 def test_wait_returns_when_no_job_is_running(shell, target, is_repeated):
     pause = ("jobs", "pause", "--tag", "db", "--yes")

@@ -18,8 +18,12 @@ async def build(site, names=CHAIN):
         await site.add_job(name, None, after=[parent])
 
 
-async def trigger(site, name="dump"):
+async def trigger(site, name="dump", *, then=None):
+    """Trigger a chain, send the request ``then`` during its first call, and return its results."""
     progress = await site.api("POST", f"/jobs/{name}/chain/trigger?repeat=true")
+    if then:
+        await asyncio.sleep(0.5)
+        await site.api("POST", then)
     query = f"period={progress['period']}&backfill={progress['backfill']}"
     while not progress["finished"]:
         await asyncio.sleep(1)
@@ -44,6 +48,33 @@ def test_a_triggered_chain_reports_and_alerts_the_job_that_has_failed():
         await trigger(site)
         await asyncio.sleep(2 * ALERT_WITHIN)
         assert await site.down() == []
+
+    simulate(story)
+
+
+@pytest.mark.slow
+def test_a_stopped_run_ends_its_chain_although_an_earlier_one_has_succeeded():
+    async def story(site):
+        await build(site)
+        await trigger(site)
+        found = await trigger(site, then="/jobs/dump/stop")
+        assert [result for result, _ in found.values()] == ["skipped"] * 3
+        await asyncio.sleep(2 * ALERT_WITHIN)
+        assert [call.job for call in site.calls] == [*CHAIN, "dump"]
+        assert await site.down() == []
+
+    simulate(story)
+
+
+@pytest.mark.slow
+def test_a_job_that_runs_once_it_is_resumed_is_not_called_skipped():
+    async def story(site):
+        await build(site)
+        found = await trigger(site, then="/jobs/verify/pause")
+        assert [result for result, _ in found.values()] == ["succeeded", "waiting", "waiting"]
+        await site.api("POST", "/jobs/verify/resume")
+        await asyncio.sleep(10)
+        assert [call.job for call in site.calls] == [*CHAIN]
 
     simulate(story)
 

@@ -86,3 +86,19 @@ def test_which_times_are_listed(event, query, listed):
             assert subjects == []
 
     simulate(story, poll_interval="1s", claim_horizon="2s")
+
+
+@pytest.mark.slow
+def test_a_file_is_listed_if_another_parent_keeps_it_from_being_loaded():
+    async def story(site):
+        await build(site)
+        await site.add_job("other", "* * * * *")
+        await site.api("PATCH", "/jobs/load", {"after": ["scan", "other"], "wait": "30s"})
+        await pause(site, "other")
+        await site.until(7.5 * MINUTE)
+        assert (await site.api("GET", "/undone?job=load"))["total"] == 2
+        await site.api("POST", "/jobs/load/repairs")
+        await sleep(20)
+        assert (await site.api("GET", "/undone?job=load"))["total"] == 0
+
+    simulate(story, poll_interval="1s", claim_horizon="2s")

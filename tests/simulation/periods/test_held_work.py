@@ -194,6 +194,50 @@ def test_a_child_that_resumes_first_waits_for_the_held_work_of_its_parent():
 
 
 @pytest.mark.slow
+def test_a_child_that_gave_up_on_the_held_job_is_repaired_with_it():
+    async def story(shop):
+        await shop.put("export", **AT_TEN)
+        await shop.put("load", after=["export"], wait="1m")
+        await shop.put("report", after=["load"], wait="1m")
+        await shop.hold("export")
+        await shop.until(ENDS + 2 * MINUTE)
+        assert [shop.work(name, ENDS) for name in shop.names] == [["00:10"]] * 3
+        assert (await shop.listed(), await shop.open_incidents()) == ([], [])
+
+    run(story)
+
+
+@pytest.mark.slow
+def test_responses_warn_only_of_work_that_will_not_run():
+    async def story(shop):
+        await shop.put("upload", schedule={"on_demand": True})
+        await shop.put("job", after=["upload"], overlap="queue")
+        shop.takes["job"] = 20
+
+        async def warning(path, body=None):
+            await shop.api("POST", path, body)
+            await sleep(2)
+            return shop.deployment.warning or ""
+
+        for _ in range(2):
+            await warning("/jobs/upload/trigger")
+        held = {"until": "5m", "times": "run"}
+        assert await warning("/jobs/job/pause", held) == ""
+        assert await warning("/jobs/upload/trigger") == ""
+        assert await warning("/jobs/job/resume") == ""
+        await sleep(2 * MINUTE)
+        assert len(shop.done["job"]) == 3
+        await warning("/jobs/job/pause", held)
+        assert "will not run by itself" in await warning("/jobs/job/pause", {"until": "2d"})
+        longer = {"jobs": ["upload"], "until": "9m"}
+        await shop.api("POST", "/jobs:pause", longer | {"until": "5m"})
+        (item,) = (await shop.api("POST", "/jobs:pause", longer | {"times": "run"}))["items"]
+        assert "will not run by itself" in item["warnings"][0]
+
+    run(story)
+
+
+@pytest.mark.slow
 def test_the_repair_repeats_no_failure_of_a_parent():
     async def story(shop):
         await shop.put("export", retry={"max_attempts": 1}, **AT_TEN)
@@ -224,6 +268,26 @@ def test_the_children_of_a_held_poll_get_its_result(held):
         if "dated" in held:
             assert shop.work("dated") == [f"00:{minute}" for minute in range(10, 51, 5)]
         assert (await shop.listed(), await shop.warned()) == ([], set())
+
+    run(story)
+
+
+@pytest.mark.slow
+def test_a_child_that_resumes_before_its_polls_repair_starts_gets_that_result():
+    async def story(shop):
+        await shop.api("PUT", "/pools/db", {"concurrency": 2})
+        await shop.put("poll", schedule={"cron": "*/5 * * * *"}, outputs=["file"], pool="db")
+        inherits = {"file": {"inherit": True}}
+        await shop.put("load", "?work={{ param.file }}", after=["poll"], params=inherits)
+        await shop.hold()
+        await shop.until(34 * MINUTE)
+        await shop.api("POST", "/pools/db/pause")
+        await shop.api("POST", "/jobs/poll/resume")
+        await sleep(10)
+        await shop.api("POST", "/jobs/load/resume")
+        await shop.api("POST", "/pools/db/resume")
+        await shop.until(ENDS + 2 * MINUTE)
+        assert shop.work("load") == ["0030", "0035", "0040", "0045"]
 
     run(story)
 

@@ -70,10 +70,10 @@ function Step({
           <JobLink id={job_id} name={job_name} />
           {handles && `, the handler of ${handles}`}
         </span>{" "}
-        {result ? (
+        {result && result !== "waiting" ? (
           <StateBadge state={result} />
         ) : (
-          <PeriodBadge status={execution_id ? "in_progress" : "waiting"} />
+          <PeriodBadge status={execution_id && !result ? "in_progress" : "waiting"} />
         )}{" "}
         {execution_id && (
           <Link

@@ -1,15 +1,14 @@
 import { readAll } from "../api/pages";
-import type { JobOut } from "../api/schema";
+import type { JobOut, UndoneOut } from "../api/schema";
 import { changeList, type Outcome } from "../bulk/requests";
 import { closeWarnings } from "../components/Toasts";
 import { fetchSummary } from "../periods/queries";
 import { openWorkDialog } from "./dialog";
-import type { Entry } from "./entries";
 import { listUndone, type Named, previewMark, type Subject } from "./requests";
 
 /** Each costs a request. The list of undone work has the others. */
 const MAX_ASKED = 50;
-const NO_ENTRIES: { items: Entry[] } = { items: [] };
+const NO_ENTRIES: { items: UndoneOut[] } = { items: [] };
 
 /** An offer follows an action that has succeeded, so its own errors are not shown. */
 async function keep<T>(items: readonly T[], test: (item: T) => Promise<boolean>): Promise<T[]> {

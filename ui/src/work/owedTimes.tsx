@@ -18,6 +18,7 @@ interface Question {
 
 /** Asks what is to become of the runs that fall into a job's pause. */
 export function askAboutTimes(job: Named, question: Question): void {
+  modals.closeAll(); // A second click must not put another dialog behind this one.
   modals.open({ title: `Pause ${job.name}`, children: <TimesForm {...question} /> });
 }
 

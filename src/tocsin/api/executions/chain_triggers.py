@@ -39,7 +39,7 @@ class ChainStepOut(NamesParents):
     job_id: str
     job_name: str
     status: Annotated[Status, Field(description="All but `in_progress` last until somebody acts.")]
-    result: Annotated[StepResult | None, Field(description="That of its run, once it has ended.")]
+    result: Annotated[StepResult | None, Field(description="That of its run; null in progress.")]
     execution_id: Annotated[str | None, Field(description="Its newest run, once it has one.")]
     cause: Annotated[str | None, Field(description="Why it is not done, once it has ended.")]
     handles: Annotated[str | None, Field(description="For a failure handler, the failed job.")]

@@ -19,7 +19,7 @@ from tocsin.domain.wording.phrases import list_names
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
-_STYLES = {"succeeded": "green", "skipped": "yellow", "failed": "red"}
+_STYLES = {"succeeded": "green", "skipped": "yellow", "waiting": "yellow", "failed": "red"}
 _QUIET_S = 30
 _NAME_WIDTH = 30
 """With the result and a run's id, this fits into 80 columns."""

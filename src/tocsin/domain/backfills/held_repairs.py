@@ -1,6 +1,7 @@
 """Planning the repair that follows a pause with ``times: run``: see ``periods.held_work``.
 
-1. It runs the stopped entries, and the latest stopped time of an untracked job.
+1. It runs the stopped entries, the latest stopped time of an untracked job, and the runs of later
+   jobs that have given up on these.
 2. It leaves what a call may have done, and repeats no failure, because nobody has chosen that.
 3. Linked jobs that have resumed share one repair, which orders them.
 4. It waits for a running backfill, and for the held work of the jobs before it.
@@ -15,13 +16,14 @@ from tocsin.domain.backfills.repair import AcceptsInput, RepairPlan, plan_repair
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM, Selection
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Reason
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.chains import find_descendants
-from tocsin.domain.periods.held_work import is_untouched, list_stopped_entries, was_stopped
+from tocsin.domain.periods.held_work import is_untouched, list_stopped_work, was_stopped
 from tocsin.domain.periods.latest_time import find_latest_time, is_latest_missing
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Period
+from tocsin.domain.periods.state import Period, Status
 from tocsin.domain.periods.tracking import Entry, tracks_schedule
 
 _NOTHING = RepairPlan(steps=(), leftovers=())
@@ -79,27 +81,47 @@ def _is_behind(reader: PeriodReader, job: Job, free: Collection[str]) -> bool:
     return False
 
 
-def _select_work(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> Iterator[Entry]:
-    for period in list_stopped_entries(reader, job, held):
-        is_latest = period.key == reader.find_latest_entry(job)
-        objection = find_objection(reader, job, period, repeat_uncertain=True)
-        if is_untouched(period) and not (is_latest or objection):
-            yield Entry(job, period)
+def _select_work(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> list[Entry]:
+    stopped = [
+        period
+        for period in list_stopped_work(reader, job, held)
+        if is_untouched(period)
+        and period.key != reader.find_latest_entry(job)
+        and find_objection(reader, job, period, repeat_uncertain=True) is None
+    ]
+    latest = _find_stopped_latest(reader, job, held)
+    own = [Entry(job, period) for period in (*stopped, *filter(None, [latest]))]
+    return [*own, *_list_followers(reader, job, held[0].began_at, latest)] if own else []
+
+
+def _find_stopped_latest(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> Period | None:
     if tracks_schedule(reader, job) or not (key := find_latest_time(reader, job, reader.now)):
-        return
+        return None
     period = reader.load_periods(job, [key])[key]
     is_stopped = was_stopped(period, held) and is_untouched(period)
-    if is_stopped and is_latest_missing(reader, job, period):
-        yield Entry(job, period)
-        yield from _list_skipped_followers(reader, job, period)
+    return period if is_stopped and is_latest_missing(reader, job, period) else None
 
 
-def _list_skipped_followers(reader: PeriodReader, poll: Job, period: Period) -> Iterator[Entry]:
-    """Yield the periods that were skipped for want of the result that a poll is about to give."""
-    for child, _ in (find_descendants(reader, poll, MAX_DOWNSTREAM) or ())[1:]:
-        own = reader.load_periods(child, [period.key])[period.key]
-        if own.reason is Reason.PARENT_SKIPPED:
-            yield Entry(child, own)
+def _list_followers(
+    reader: PeriodReader, job: Job, since: Millis, latest: Period | None
+) -> Iterator[Entry]:
+    """Yield the periods of later jobs that have ended for want of a job's held work.
+
+    They have given up on it, or were skipped like the ``latest`` time that is now to run.
+    """
+    chain = [member for member, _ in find_descendants(reader, job, MAX_DOWNSTREAM) or ()]
+    ids, same = {member.id for member in chain}, [latest.key] if latest else []
+    for child in chain[1:]:
+        for period in reader.load_periods(child, {*reader.list_entries(child), *same}).values():
+            run, awaited = period.decided_by, {need.id for need in period.unmet}
+            has_given_up = (
+                period.reason is Reason.UPSTREAM
+                and period.status is Status.NOT_DONE
+                and awaited <= ids
+                and (run is not None and run.fire_time >= since)
+            )
+            if has_given_up or (period.key in same and period.reason is Reason.PARENT_SKIPPED):
+                yield Entry(child, period)
 
 
 def _omit_failures(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Selection]:

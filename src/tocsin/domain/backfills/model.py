@@ -64,7 +64,7 @@ class Failure(Value, frozen=True, kw_only=True, omit_defaults=True):
     trigger_id: str = ""
     variant: str = ""
     reported: bool = False
-    """Whether it counts as a failure of the job, whose incident then reports it."""
+    """Whether the job's own incident reports it, or a person has stopped a triggered chain."""
     awaited: tuple[Awaited, ...] = ()
     """The parents that ``error`` names."""
 
@@ -229,8 +229,9 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
     if run.state is State.SUCCEEDED:
         backfill = replace(backfill, succeeded=backfill.succeeded + 1, failed_in_a_row=0)
     else:
+        is_known = fails_job(run) or (backfill.is_trigger and run.reason is Reason.REQUESTED)
         backfill = replace(
-            add_failure(backfill, run.id, _describe_failure(run), reported=fails_job(run)),
+            add_failure(backfill, run.id, _describe_failure(run), reported=is_known),
             failed=backfill.failed + 1,
             failed_in_a_row=backfill.failed_in_a_row + 1,
         )

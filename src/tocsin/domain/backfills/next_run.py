@@ -62,7 +62,7 @@ def take_turn(
     now, key = reader.now, backfill.next_key
     assert key is not None  # noqa: S101  # it is running
     period = reader.load_periods(job, [key])[key]
-    checked = _check_needs(reader, backfill, job, period)
+    checked = [_heed_rerun(one, parents) for one in _check_needs(reader, backfill, job, period)]
     if _is_ahead(key.time, checked, parents):
         return _wait(backfill, Wait.PARENT, now)
     unmet = [check for check in checked if check.status is not NeedStatus.MET]
@@ -105,6 +105,16 @@ def _check_needs(
     return [
         check for check in checked if check.need.standby and check.status is NeedStatus.NOT_NEEDED
     ]
+
+
+def _heed_rerun(check: CheckedNeed, parents: Sequence[Backfill]) -> CheckedNeed:
+    """Block a need whose rerun was stopped, which leaves the period done by its earlier success."""
+    has_failed = any(
+        failure.fire_time == check.need.period and parent.job_id == check.need.id and parent.all
+        for parent in parents
+        for failure in parent.failures
+    )
+    return check._replace(status=NeedStatus.BLOCKED) if has_failed else check
 
 
 def _wait(backfill: Backfill, wait: Wait, now: Millis) -> Turn:

@@ -42,6 +42,8 @@ class StepResult(StrEnum):
     SUCCEEDED = "succeeded"
     FAILED = "failed"
     SKIPPED = "skipped"
+    WAITING = "waiting"
+    """It starts by itself once somebody has acted, as by resuming the job."""
 
 
 class Step(NamedTuple):
@@ -56,17 +58,8 @@ class Step(NamedTuple):
     """The parents that ``cause`` names."""
     handles: Job | None = None
     """For a failure handler, the job that has failed."""
-    has_failed: bool = False
-    """Whether ``run`` has failed, and is not an earlier request's."""
-
-    @property
-    def result(self) -> StepResult | None:
-        """The result of its run, once the step has ended."""
-        if self.status is Status.IN_PROGRESS:
-            return None
-        if self.status is Status.DONE:
-            return StepResult.SUCCEEDED
-        return StepResult.FAILED if self.has_failed else StepResult.SKIPPED
+    result: StepResult | None = None
+    """What has come of its run; ``None`` while it is in progress."""
 
 
 class Progress(NamedTuple):
@@ -188,12 +181,14 @@ def _read_follower(
         first = before[reader.list_parents(job)[0].id]
         if first.status is Status.IN_PROGRESS:
             return Step(job, Status.IN_PROGRESS)
-        return Step(job, Status.NOT_DONE, cause=f"It did not start after {first.job.name}.")
+        result = first.result if first.result is StepResult.WAITING else StepResult.SKIPPED
+        cause = f"It did not start after {first.job.name}."
+        return Step(job, Status.NOT_DONE, cause=cause, result=result)
     if period.awaits_parents:
         checked = check_needs_of_period(reader, job, period)
         if stuck := [check.need for check in checked if is_stuck(reader, check)]:
             cause = f"Its run waits for {name_parents(stuck)}. That work is undone."
-            return Step(job, Status.NOT_DONE, run, cause, stuck)
+            return Step(job, Status.NOT_DONE, run, cause, stuck, result=StepResult.WAITING)
     if period.state is PeriodState.IN_PROGRESS:
         return Step(job, Status.IN_PROGRESS, run)
     # An earlier success for the same date is not the work that was asked for.
@@ -205,9 +200,9 @@ def _read_rerun(reader: PeriodReader, job: Job, backfill: Backfill, held: Sequen
     """Return the step of a job with a backfill. ``held`` are the parents that wait for a person."""
     if backfill.running:
         if (wait := backfill.waiting_for) is not None and wait in _HELD:
-            return Step(job, Status.NOT_DONE, cause=f"It waits for {wait.description}.")
+            return _wait_for(job, wait.description)
         if held:
-            return Step(job, Status.NOT_DONE, cause=f"It waits for {held[0].name}.")
+            return _wait_for(job, held[0].name)
         run = reader.load_execution(backfill.execution_id) if backfill.execution_id else None
         return Step(job, Status.IN_PROGRESS, run)
     schedule = job.spec.schedule
@@ -225,6 +220,10 @@ def _read_rerun(reader: PeriodReader, job: Job, backfill: Backfill, held: Sequen
     return _end(job, period, why or "Its run did not take place.", since=backfill.created_at)
 
 
+def _wait_for(job: Job, awaited: str) -> Step:
+    return Step(job, Status.NOT_DONE, cause=f"It waits for {awaited}.", result=StepResult.WAITING)
+
+
 def _end(job: Job, period: Period, failure: str | None, *, since: Millis = 0) -> Step:
     """Return the step of a job that has ended, for a request that was made at ``since``.
 
@@ -232,13 +231,16 @@ def _end(job: Job, period: Period, failure: str | None, *, since: Millis = 0) ->
     """
     run = next(iter(period.runs), None)
     if period.state is PeriodState.DONE:
-        return Step(job, Status.DONE if failure is None else Status.NOT_DONE, run, failure)
+        if failure is None:
+            return Step(job, Status.DONE, run, result=StepResult.SUCCEEDED)
+        return Step(job, Status.NOT_DONE, run, failure, result=StepResult.SKIPPED)
     status = Status.NOT_DONE if period.status is Status.IN_PROGRESS else period.status
     has_failed = run is not None and run.state is State.FAILED and (run.finished_at or 0) >= since
     # The caller has asked for a repeat, so an earlier success explains nothing.
     is_repeat = period.doubt is not None and period.doubt.kind is DoubtKind.EARLIER_SUCCESS
     cause = describe_period(replace(period, doubt=None) if is_repeat else period)
-    return Step(job, status, run, cause, period.unmet, has_failed=has_failed)
+    result = StepResult.FAILED if has_failed else StepResult.SKIPPED
+    return Step(job, status, run, cause, period.unmet, result=result)
 
 
 def _read_handler(reader: PeriodReader, step: Step) -> Iterator[Step]:

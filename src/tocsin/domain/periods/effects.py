@@ -10,6 +10,7 @@ from tocsin.domain.executions.job_changes import plan_revision, revise_waiting
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.held_work import select_held
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled, list_scheduled_keys
 from tocsin.domain.periods.marking import find_next_time
@@ -99,7 +100,7 @@ def find_effect(reader: PeriodReader, old: Job, new: Job) -> Effect:
             effect = _compare_schedules(reader, old, new)
         if not (effect.repeat or effect.spared):
             effect = _check_next_run(reader, old, new) or effect
-    entries = len(reader.list_entries(old)) if _meets_entries(old, new) else 0
+    entries = _count_entries(reader, old, new) if _meets_entries(old, new) else 0
     if effect.prevented or effect.spared:
         skipped = None  # A job skips one time, and these need it.
     return effect._replace(skipped=skipped, forgotten=None if skipped else skip, entries=entries)
@@ -168,6 +169,14 @@ def predict_all_ended(
     """Apply ``predict_ended`` to the old and the new version of each of some jobs, by id."""
     reader.preload([old.id for old, _ in edits])
     return {old.id: predict_ended(reader, old, new) for old, new in edits}
+
+
+def _count_entries(reader: PeriodReader, old: Job, new: Job) -> int:
+    """Count a job's entries, without those that run by themselves once it is resumed."""
+    keys = reader.list_entries(old)
+    if not keys or new.status is JobStatus.DELETED or not reader.list_held_pauses(old.id):
+        return len(keys)
+    return len(keys) - len(select_held(reader, old, reader.load_periods(old, keys).values()))
 
 
 def _meets_entries(old: Job, new: Job) -> bool:

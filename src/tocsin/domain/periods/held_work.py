@@ -14,9 +14,11 @@ from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import list_scheduled_keys
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, Period, is_frequent
+from tocsin.domain.periods.tracking import MAX_ENTRIES, tracks_schedule
 from tocsin.domain.schedule import Schedule
 
 
@@ -78,7 +80,14 @@ def is_stopped_request(job: Job, period: Period) -> bool:
     return run.trigger is not TriggerKind.BACKFILL
 
 
-def list_stopped_entries(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> list[Period]:
-    """Return a job's entries that its ``held`` pauses have stopped, and that are still undone."""
-    periods = reader.load_periods(job, reader.list_entries(job)).values()
+def list_stopped_work(reader: PeriodReader, job: Job, held: Sequence[Pause]) -> list[Period]:
+    """Return the entries and owed times that a job's ``held`` pauses have left undone.
+
+    An owed time may be unlisted, if a poll before the job had no result for it when it passed.
+    """
+    keys = set(reader.list_entries(job))
+    for pause in (pause for pause in held if pause.owed and tracks_schedule(reader, job)):
+        last = pause.ended_at or reader.now
+        keys.update(list_scheduled_keys(reader, job, pause.began_at + 1, last, MAX_ENTRIES))
+    periods = reader.load_periods(job, sorted(keys)).values()
     return [period for period in periods if period.is_undone and was_stopped(period, held)]

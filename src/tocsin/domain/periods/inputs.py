@@ -21,7 +21,7 @@ from tocsin.domain.schedule.nominal_times import paired_time
 def skip_times_without_input(
     reader: PeriodReader, job: Job, periods: Mapping[PeriodKey, Period]
 ) -> Mapping[PeriodKey, Period]:
-    """Return a job's periods, with those as skipped for which a poll before it has no result."""
+    """Return a job's periods, with those as skipped for which no poll before it has a result."""
     if not (job.spec.after and is_frequent(job.spec.schedule)):
         return periods
     unused = [
@@ -33,10 +33,25 @@ def skip_times_without_input(
         return periods
     skipped: set[PeriodKey] = set()
     with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-        for parent in reader.list_parents(job):
-            if isinstance(parent.subject, Job) and is_frequent(parent.subject.spec.schedule):
-                skipped.update(_find_times_without_result(reader, job, parent.subject, unused))
+        # If one source has a result, that is work which the job has left undone.
+        lacking = [
+            set(_find_times_without_result(reader, job, source, unused))
+            for source in _list_sources(reader, job)
+        ]
+        skipped = set.intersection(*lacking) if lacking else skipped
     return {key: _skip(period) if key in skipped else period for key, period in periods.items()}
+
+
+def _list_sources(reader: PeriodReader, job: Job) -> list[Job]:
+    """Return the frequent parents whose results a job processes, or that process such results."""
+    parents = (link.subject for link in reader.list_parents(job))
+    return [
+        parent
+        for parent in parents
+        if isinstance(parent, Job)
+        and is_frequent(parent.spec.schedule)
+        and (job.spec.inherits_any(parent.spec.outputs) or tracks_schedule(reader, parent))
+    ]
 
 
 def _is_tracked_only_for_outputs(reader: PeriodReader, job: Job) -> bool:

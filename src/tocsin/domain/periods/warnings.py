@@ -8,7 +8,7 @@ from typing import NamedTuple
 from tocsin.domain.deferred.attempts import describe_drained
 from tocsin.domain.dependencies.graph import is_started_by_first_parent
 from tocsin.domain.errors import Conflict
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.executions.waiting_retries import keeps_delays, start_retry_early
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.lifecycle import JobView
@@ -152,8 +152,16 @@ def _warn_of_early_trigger(job: Job, run: Execution, time: Millis) -> list[str]:
 
 
 def find_dropped(ended: Sequence[Execution], now: Millis) -> set[DroppedRun]:
-    """Return the runs that a change has ``ended``, leaving out future ones."""
-    due = (run for run in ended if run.fire_time <= now)
+    """Return the runs that a change has ``ended``, leaving out future ones.
+
+    A backfill's run that a pause has ended is left out too, because the backfill repeats it.
+    """
+    due = (
+        run
+        for run in ended
+        if run.fire_time <= now
+        and (run.trigger, run.reason) != (TriggerKind.BACKFILL, Reason.PAUSED)
+    )
     return {DroppedRun(run.logical_time, bool(run.attempts)) for run in due}
 
 
@@ -226,6 +234,14 @@ def warn_of_longer_pause(reader: PeriodReader, job: Job, former_end: Millis) -> 
                     "wanted, pause it with --times skipped"
                 ]
     return []
+
+
+def warn_of_unheld_work(job: Job) -> str:
+    """Warn a caller who has reason to expect that a paused job's work runs afterwards."""
+    return (
+        f"the work in the pause of {job.name} will not run by itself; to hold it from now on, "
+        f"use `tocsin jobs pause {job.name} --times run` with an --until within a day"
+    )
 
 
 def warn_of_namesake(reader: PeriodReader, job: Job, wanted: Sequence[Period]) -> list[str]:

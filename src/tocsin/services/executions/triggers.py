@@ -12,6 +12,7 @@ from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM
 from tocsin.domain.calls.placeholders import PARAM
+from tocsin.domain.dependencies.graph import is_started_by_first_parent
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.executions.model import (
     Execution,
@@ -137,6 +138,8 @@ class TriggerService(RunRequestService):
             and child.status in CAN_RUN
             and self._scope.can_see(child)
         ]
+        if job.spec.schedule.is_on_demand and any(child.is_paused for child in unstarted):
+            unstarted = await self._store.read_periods(partial(_omit_held, unstarted), now=now)
         warnings = [*warnings, *warn_of_unstarted_children(job, execution, unstarted)]
         return replace(stored, warnings=warnings)
 
@@ -149,6 +152,15 @@ class _Placed(NamedTuple):
     children: Sequence[Job]
     covered: Collection[str]
     """The ids of unscheduled children that have had their run for its date, and get no other."""
+
+
+def _omit_held(children: Sequence[Job], reader: PeriodReader) -> list[Job]:
+    """Leave out the children that a parent's success starts once their pause has ended."""
+    return [
+        child
+        for child in children
+        if not (is_started_by_first_parent(child) and reader.list_held_pauses(child.id))
+    ]
 
 
 def _place_trigger(

@@ -149,6 +149,12 @@ class JobLookup[StoreT: LookupStore](AuditedService[StoreT]):
             return False
         return await self._store.read_periods(partial(tracks_schedule, job=job), now=self._now())
 
+    async def holds_work(self, job: Job) -> bool:
+        """Whether the work that a job's pause stops is to run afterwards."""
+        return await self._store.read_periods(
+            lambda reader: bool(reader.list_held_pauses(job.id)), now=self._now()
+        )
+
     async def count_undone(self, jobs: Sequence[Job]) -> dict[str, int]:
         """Return by name the number of undone periods, for those of some jobs that have any."""
         counts: dict[str, int] = {}

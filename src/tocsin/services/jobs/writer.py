@@ -25,6 +25,7 @@ from tocsin.domain.periods.effects import (
     may_have_effect,
     predict_ended,
 )
+from tocsin.domain.periods.marks import Times
 from tocsin.domain.periods.refusals import as_tracked
 from tocsin.domain.periods.warnings import find_dropped, refuse_repeating_change, warn_of_change
 from tocsin.pacing import cooperatively
@@ -208,6 +209,8 @@ class JobWriter(AuditedService[WriterStore]):
         async for more in self._continue_change(view.job.id):
             after = lifecycle.view_after_change(after, stored, more)
             dropped |= find_dropped(more, now)
+        if stored.times is Times.RUN:
+            dropped.clear()  # They run afterwards.
         return structs.replace(after, warnings=warn_of_change(view, after.job, effect, dropped))
 
     async def preview(self, view: JobView, change: JobChange | None) -> tuple[Effect, list[str]]:

@@ -7,7 +7,7 @@ from sqlalchemy import select
 from tocsin.domain.components.undone_work import dropped_work_problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.held_work import list_stopped_entries
+from tocsin.domain.periods.held_work import list_stopped_work
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.streaming import load_jobs
@@ -35,7 +35,7 @@ def stop_holding(tx: Transaction, job: Job, now: Millis) -> None:
     if not (held := reader.list_held_pauses(job.id)):
         return
     repair = reader.find_running_repair(job)
-    stopped = list_stopped_entries(reader, job, held)
+    stopped = list_stopped_work(reader, job, held)
     if left := [period for period in stopped if not (repair and repair.will_run(period.key))]:
         tx.periods.warnings[job.id] = dropped_work_problem(job, left, now)
     release_pauses(tx.conn, job.id)
