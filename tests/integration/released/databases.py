@@ -43,4 +43,6 @@ def rerun_conversions(url):
     execute(url, "DROP INDEX undone_periods_latest")
     execute(url, "ALTER TABLE undone_periods DROP COLUMN is_latest")
     execute(url, "ALTER TABLE past_pauses DROP COLUMN is_bulk")
+    execute(url, "DROP INDEX past_pauses_held")
+    execute(url, "ALTER TABLE past_pauses DROP COLUMN is_held")
     assert databases.migrate(url)
