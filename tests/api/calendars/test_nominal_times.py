@@ -94,7 +94,7 @@ async def test_a_trigger_for_a_day_whose_run_is_still_to_come_says_so(site):
     [
         (
             PAYDAY,
-            {"cron": "0 7 17 * *"},
+            {"cron": "0 7,9 17 * *"},
             [
                 (
                     "slips waits for the run of pay 32 days earlier instead of that 1 day earlier, "
@@ -102,6 +102,7 @@ async def test_a_trigger_for_a_day_whose_run_is_still_to_come_says_so(site):
                 )
             ],
         ),
+        (PAYDAY, {"cron": "0 7 17 * *"}, []),
         (PAYDAY, {"cron": "0 8 16 * *"}, []),
         (PAYDAY, None, []),
         ({"cron": "0 1 * * *"}, PAYDAY, []),

@@ -72,7 +72,7 @@ async def test_a_skipped_run_names_each_ancestor_that_held_it_up_once(store):
 
 async def test_children_that_give_up_together_share_the_lookup_of_their_parents(store):
     names, frequent = [f"job-{number}" for number in range(20)], {"schedule": every(MINUTE)}
-    children = [hourly(f"after-{name}", name, **frequent) for name in names]
+    children = [hourly(f"after-{name}", name, wait=MINUTE, **frequent) for name in names]
     await start(store, *(hourly(name, **frequent) for name in names), *children)
     await claim_all(store)
 
