@@ -51,6 +51,12 @@ class WorkPoller:
         """Request an early poll."""
         self._wake.set()
 
+    def release(self, predicate: WorkPredicate) -> None:
+        """Wake the task that waits with ``predicate`` now, because it is known to have work."""
+        for waiter, has_work in self._waiting.items():
+            if has_work == predicate and not waiter.done():
+                waiter.set_result(None)
+
     async def wait_for_work(self, predicate: WorkPredicate) -> None:
         """Wait until a poll's result satisfies ``predicate``, or a poll fails."""
         woken: asyncio.Future[None] = asyncio.get_running_loop().create_future()

@@ -97,11 +97,11 @@ def test_each_result_wakes_the_next_job_of_a_triggered_chain(store):
     async def story(site):
         names = [f"step-{number}" for number in range(6)]
         await build(site, names)
-        site.duration = 20
+        site.duration = 0.1
         await trigger(site, names[0])
         assert [call.job for call in site.calls] == names
         gaps = [then.started - one.ended for one, then in pairwise(site.calls)]
-        assert max(gaps) < 0.2  # Of virtual time, in which a poll takes a second.
+        assert max(gaps) < 0.05  # Of virtual time, in which an early poll takes 0.25 s.
 
     simulate(story, store, poll_interval="1s")
 

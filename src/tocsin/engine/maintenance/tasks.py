@@ -25,6 +25,7 @@ from tocsin.engine.maintenance.upcoming_fires import FireForecaster, ForecastLis
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
 from tocsin.engine.node_status import NodeStatus
 from tocsin.engine.notifier_port import Notifier
+from tocsin.store.port.dependencies import DependencyChanges
 
 
 class Maintenance:
@@ -84,6 +85,12 @@ class Maintenance:
             store=store, clock=clock, bus=bus, script_advice=options.script_advice
         )
         backfills = BackfillStarter(store=store, clock=clock, bus=bus)
+
+        def start_backfills(changes: DependencyChanges) -> None:
+            if changes.has_woken_backfills:  # Even an early poll would slow each step of a chain.
+                core.poller.release(backfills.has_work)
+
+        store.add_dependency_listener(start_backfills)
         dependencies = DependencyChecker(
             store=store, clock=clock, bus=bus, meter=meter, wake=core.poller.wake
         )

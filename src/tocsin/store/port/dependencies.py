@@ -35,6 +35,7 @@ class DependencyChanges:
     jobs: list[JobChange] = field(default_factory=list)
     more: bool = False
     """Whether it left an operation, or work for ``check_dependencies``."""
+    has_woken_backfills: bool = False
 
 
 class FollowerCursor(NamedTuple):

@@ -33,9 +33,9 @@ _LOCK_OPEN = (
     .with_for_update()
 )
 _CHILDREN = select(job_parents.c.job_id).where(in_ids(job_parents.c.parent_id))
-_TRY_LOCK_SLEEPING = (
+_TRY_LOCK_CONCERNED = (
     select(backfills.c.id)
-    .where(text(RUNNING), backfills.c.check_at > bindparam("now"))
+    .where(text(RUNNING))
     .where(in_ids(backfills.c.job_id) | backfills.c.job_id.in_(_CHILDREN))
     .with_for_update(skip_locked=True)
 )
@@ -71,16 +71,18 @@ def note_progress(tx: Transaction, before: Backfill, after: Backfill) -> None:
         tx.dependency_work(after.finished_at or after.progress_at).to_check.append(after.job_id)
 
 
-def wake_backfills(tx: Transaction, changed: Collection[str], now: Millis) -> None:
-    """Have the backfills of changed jobs, and of their children, checked at once.
+def wake_backfills(tx: Transaction, changed: Collection[str], now: Millis) -> bool:
+    """Make the backfills of changed jobs and of their children due; return whether there are any.
 
     The caller holds ``lock_dependencies``, and so must not wait for a backfill that a node is
     checking. That node looks again under the same lock before it lets the backfill sleep.
     """
+    has_any = False
     for part in sorted_chunks(changed):
-        if ids := tx.conn.scalars(_TRY_LOCK_SLEEPING, {"ids": part, "now": now}).all():
+        if ids := tx.conn.scalars(_TRY_LOCK_CONCERNED, {"ids": part}).all():
             tx.conn.execute(_WAKE, {"ids": ids, "now": now})
-            tx.alerts.wake = True
+            has_any = tx.alerts.wake = True
+    return has_any
 
 
 def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:

@@ -225,7 +225,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         for result in work.results:
             work.mark_changed(result.parent_id, result.period, result.period)
         children, parents = ([*ids, *work.to_check] for ids in (work.children, work.edited))
-        wake_backfills(tx, {*work.changed, *children, *parents}, now)
+        changes.has_woken_backfills = wake_backfills(tx, {*work.changed, *children, *parents}, now)
         affected = wakeups.find_affected_waits(
             conn, wakeups.Wakeup(work.changed, children, parents)
         )
