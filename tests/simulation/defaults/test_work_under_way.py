@@ -299,3 +299,18 @@ def test_a_late_repair_takes_the_first_result_after_its_time():
         assert [call["file"] for call in chain.calls["nightly"]] == ["0003"]
 
     run(story)
+
+
+@pytest.mark.slow
+def test_the_repair_of_a_child_runs_its_failing_poll_only_once():
+    async def story(chain):
+        await chain.put("poll", **NAMES_FILE)
+        await chain.put("dated", "poll", **DATED)
+        await four_failures(chain)
+        await chain.until(5.3 * MINUTE)
+        chain.fails = lambda *_: False
+        await chain.api("POST", "/jobs/dated/repairs")
+        await sleep(30)
+        assert (chain.done("poll"), chain.done("dated")) == (["00:01", "00:05"], TIMES[:5])
+
+    run(story)

@@ -23,7 +23,7 @@ from tocsin.domain.periods.held_work import is_untouched, list_stopped_work, was
 from tocsin.domain.periods.latest_time import find_latest_time, is_latest_missing
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Period, Status
+from tocsin.domain.periods.state import Cause, Period, Status
 from tocsin.domain.periods.tracking import Entry, tracks_schedule
 
 _NOTHING = RepairPlan(steps=(), leftovers=())
@@ -125,14 +125,14 @@ def _list_followers(
 
 
 def _omit_failures(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Selection]:
-    """Leave out the periods of parents that a repair adds, if they have made a call."""
+    """Leave out the periods of parents that a repair adds, if they have begun a call."""
     chosen = {(job.id, period.key) for job, period in held}
     kept: dict[str, Selection] = {}
     for step in steps:
         wanted = [
             period
             for period in step.wanted
-            if (step.job.id, period.key) in chosen or not any(run.attempts for run in period.runs)
+            if (step.job.id, period.key) in chosen or not _has_called(period)
         ]
         if wanted:
             kept[step.job.id] = replace(
@@ -142,3 +142,7 @@ def _omit_failures(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Se
                 parent_ids=tuple(key for key in step.parent_ids if key in kept),
             )
     return list(kept.values())
+
+
+def _has_called(period: Period) -> bool:
+    return period.reason is Cause.RUNNING or any(run.attempts for run in period.runs)

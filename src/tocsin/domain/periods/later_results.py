@@ -76,7 +76,7 @@ def is_crowded_out(reader: PeriodReader, poll: Job) -> bool:
 def _is_replaceable(reader: PeriodReader, parent: Job, undone: Period) -> bool:
     """Whether a period is one of the parent's own scheduled times, and nobody needs it done."""
     key, run = undone.key, undone.decided_by
-    if not key.is_regular or key.time <= parent.created_at or undone.is_marked:
+    if not key.is_regular or key.time <= parent.created_at:
         return False
     if run is not None and run.trigger is TriggerKind.BACKFILL and not run.is_repair:
         return False  # Somebody has asked for this very period, together with what follows it.

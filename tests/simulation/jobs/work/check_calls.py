@@ -65,9 +65,15 @@ def find_unwanted_calls(record):
 
 
 def find_early_calls(record):
-    """A child's scheduled time is called only once its parent has succeeded, then or later."""
+    """A child's scheduled time is called only once its parent has succeeded, then or later.
+
+    A person's mark may take the place of that success.
+    """
+    marks = record.parent.marks.items() if record.parent else ()
     for call in record.calls:
-        if record.job.is_scheduled_at(call.time) and not record.has_input(call.time, call.started):
+        is_marked = any(time >= call.time and at <= call.started for time, at in marks)
+        is_ready = is_marked or record.has_input(call.time, call.started)
+        if record.job.is_scheduled_at(call.time) and not is_ready:
             yield call.time, call.started
 
 

@@ -64,7 +64,8 @@ def find_unsafe_entries(record):
             is_done = any(
                 call.works and (is_tracked or not record.is_retried_blindly(call)) for call in calls
             )
-            was_paused = not calls and record.pause_of(time)
+            pause = record.pause_of(time)
+            was_paused = not calls and pause and not pause.holds  # Its owner has asked for a run.
             if is_done or was_paused or (is_tracked and record.is_made_up_for(time, look.at)):
                 yield time, look.at
 

@@ -36,7 +36,7 @@ def _has_given_up(calls):
 
 def _is_overtaken(record, repair, time, end):
     """Whether the entry was removed or put in doubt before the repair's run could start."""
-    if record.marks.get(time, inf) <= end or not record.has_input(time, end):
+    if record.marks.get(time, inf) <= end or not record.has_input(time, repair.at):
         return True
     if record.job.listing is Listing.LATEST and record.job.next_time(time) <= end:
         return True
@@ -64,8 +64,11 @@ def find_unasked_repairs(record):
 
 def _is_awaited(child, call):
     """Whether a child's repair or held work needs its parent's call, for want of any result."""
-    has_request = child.last_repair(call.started) or child.is_held(call.time, call.started)
-    return has_request and not child.has_input(call.time, call.started)
+    requests = [repair.at for repair in child.repairs]
+    requests += (pause.end for pause in child.pauses if pause.holds)
+    return any(
+        call.time <= at <= call.started and not child.has_input(call.time, at) for at in requests
+    )
 
 
 def find_forgotten_held_times(record):
@@ -80,19 +83,22 @@ def find_forgotten_held_times(record):
         times = [time for time in record.job.times(pause.start, pause.end) if pause.includes(time)]
         is_tracked = record.job.listing is Listing.EVERY
         for time in () if _has_given_up(calls) else times if is_tracked else times[-1:]:
-            if not (record.calls_for(time, look.at) or _is_excused(record, time, look.at)):
+            # The repair waits for the parent's next run, and gives up if that fails.
+            has_input = record.has_input(time, min(look.at, pause.end + 2 * record.job.interval))
+            is_called = record.calls_for(time, look.at)
+            if has_input and not (is_called or _is_excused(record, time, look.at)):
                 yield time, look.at
 
 
 def _is_excused(record, time, until):
-    """Whether a held time is marked, lacks its input, or another call may have done its work."""
+    """Whether a held time is marked, or another call may have done its work."""
     is_replaced = record.job.listing is not Listing.EVERY and record.job.next_time(time) <= until
     has_trigger = any(
         call.ending is not Ending.FAILED and not record.job.is_scheduled_at(call.time)
         for call in record.later_calls(time, until)
     )
     is_marked = record.marks.get(time, inf) <= until
-    return is_marked or is_replaced or has_trigger or not record.has_input(time, until)
+    return is_marked or is_replaced or has_trigger
 
 
 def _may_run(record, repair, time):
@@ -101,7 +107,8 @@ def _may_run(record, repair, time):
     if repair.is_bulk or not _is_unlisted_latest(record, time, repair.at):
         return False
     calls = [call for call in record.calls_for(time) if call.ended <= repair.at]
-    has_failed = calls and all(call.ending is not Ending.OK for call in calls)
+    may_lack_call = record.parent is not None  # Its run may have ended while it waited.
+    has_failed = (calls or may_lack_call) and all(call.ending is not Ending.OK for call in calls)
     return has_failed and not record.is_made_up_for(time, repair.at)
 
 

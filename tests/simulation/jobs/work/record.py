@@ -141,12 +141,12 @@ class Record:
         return bool(looks) and not is_rerun
 
     def has_input(self, time, until):
-        """Whether the job's parent, if any, has a success or a mark that counts for a time."""
+        """Whether the job's parent, if any, has a success that counts for a time."""
         if (parent := self.parent) is None:
             return True
         calls = (call for call in parent.calls if parent.job.is_scheduled_at(call.time))
         ends = [call.ended for call in calls if call.time >= time and call.ending is Ending.OK]
-        return min([parent.marks.get(time, inf), *ends]) <= until
+        return min(ends, default=inf) <= until
 
     def is_settled_by_person(self, time, until):
         pause = self.pause_of(time)
