@@ -53,7 +53,7 @@ class Shop(Installation):
 
 
 def run(story, store="sqlite"):
-    simulate(story, store, site=Shop(store), poll_interval="1s")
+    simulate(story, store, site=Shop(store), poll_interval="1s", claim_horizon="2s")
 
 
 async def build_nine(shop):
