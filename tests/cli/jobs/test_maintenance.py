@@ -5,7 +5,7 @@ import threading
 
 import pytest
 
-from tests.cli.periods.test_owed_times import answer
+from tests.cli.jobs.questions import answer
 from tests.support.processes.process import wait_until
 from tests.unit.cli.fake_api import Answer, serving_fake
 

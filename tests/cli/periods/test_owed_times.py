@@ -3,11 +3,10 @@
 import json
 
 import pytest
-import typer
 
+from tests.cli.jobs.questions import answer
 from tests.support.processes.process import wait_until
 from tests.unit.cli.fake_api import serving_fake
-from tocsin.cli.jobs import pause
 
 
 @pytest.fixture
@@ -30,13 +29,6 @@ def target(shell, monkeypatch):
         )
         yield fake
         shell.run("jobs", "delete", "bill", "--yes")
-
-
-def answer(monkeypatch, *replies):
-    left = list(replies)
-    monkeypatch.setattr(pause, "is_interactive", lambda: True)
-    monkeypatch.setattr(typer, "prompt", lambda *_, **__: left.pop(0))
-    return left
 
 
 def list_periods(shell, *states):

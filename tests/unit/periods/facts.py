@@ -32,7 +32,7 @@ from tocsin.domain.periods.identity import PeriodKey, group_by_period
 from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.starts import was_scheduled
-from tocsin.domain.periods.state import Evidence, derive_period, has_unknown_outcome
+from tocsin.domain.periods.state import Evidence, derive_period, has_failed, has_unknown_outcome
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.targets.http import HttpTarget
@@ -255,7 +255,8 @@ class Facts(PeriodReader):
         groups = group_by_period(job.spec, self._records[job.id].runs)
         found = sorted(key for key in groups if key.is_regular and first <= key.time <= last)
         states = {key.time: {run.state for run in groups[key]} for key in found}
-        called = [time for time, own in states.items() if own != {State.SKIPPED}]
+        failed = {key.time for key in found if any(map(has_failed, groups[key]))}
+        called = [time for time, own in states.items() if own != {State.SKIPPED} or time in failed]
         return {*called[:1], *[time for time in called if State.SUCCEEDED in states[time]][:1]}
 
     def load_marks(self, subject_id, first, last):

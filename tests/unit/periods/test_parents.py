@@ -237,8 +237,8 @@ def test_any_later_result_counts_after_an_edit_of_a_monitor_or_to_no_schedule(ma
         ),
     },
 )
-@pytest.mark.parametrize("skip", ["misfired", "overlap", "parent_skipped", "failed"])
-def test_a_success_before_the_childs_next_time_makes_up_for_an_untracked_time(
+@pytest.mark.parametrize("skip", ["misfired", "overlap", "parent_skipped"])
+def test_a_success_before_the_childs_next_time_makes_up_for_a_skip(
     skip, later, values, now, status, period
 ):
     parent = job(HOURLY, ran(skip), *later, **values)
@@ -254,14 +254,23 @@ def test_a_success_that_the_childs_next_run_needs_is_not_used_twice():
 
 
 @table(
+    ("schedule", "status"),
+    {"a poll's": (cron("*/30 * * * *"), "MET"), "not an hourly job's": (HOURLY, "BLOCKED")},
+)
+def test_whose_later_success_makes_up_for_a_failure(schedule, status):
+    parent = job(schedule, ran("failed"), ran("succeeded", C), **LATEST)
+    assert check(parent, child=job(name="mail", **AFTER_PAY), time=T).status.name == status
+
+
+@table(
     ("later", "values"),
     {
         "the parent is paused": ([], PAUSED),
-        "its next run has failed too": ([ran("failed", C)], {}),
+        "its next run has failed": ([ran("failed", C)], {}),
     },
 )
 def test_a_blocked_child_is_still_woken_by_a_later_success(later, values):
-    parent = job(HOURLY, ran("failed"), *later, **LATEST, **values)
+    parent = job(HOURLY, ran("misfired"), *later, **LATEST, **values)
     checked = check(parent, child=job(name="mail", **AFTER_PAY), time=T)
     assert (checked.status.name, checked.need.since) == ("BLOCKED", T)
 

@@ -18,6 +18,9 @@ from tocsin.domain.periods.state import Period, PeriodState, Status, is_frequent
 from tocsin.domain.periods.tracking import tracks_schedule
 from tocsin.domain.schedule.nominal_times import paired_time
 
+ROUTINE_SKIPS = frozenset({Reason.MISFIRE, Reason.OVERLAP, Reason.PARENT_SKIPPED})
+"""The reasons for which a job leaves out a time although no run of it has gone wrong."""
+
 MAX_SKIPS = 50
 """After this many skipped times in a row, a poll's next run is no longer counted on.
 
@@ -80,6 +83,8 @@ def _is_replaceable(reader: PeriodReader, parent: Job, undone: Period) -> bool:
         return False
     if run is not None and run.trigger is TriggerKind.BACKFILL and not run.is_repair:
         return False  # Somebody has asked for this very period, together with what follows it.
+    if not (is_frequent(parent.spec.schedule) or undone.reason in ROUTINE_SKIPS):
+        return False  # Its next run is too far away for the child to wait in silence.
     had_no_input = undone.reason is Reason.PARENT_SKIPPED and undone.status is Status.SKIPPED
     return had_no_input or not tracks_schedule(reader, parent)
 

@@ -86,7 +86,7 @@ class PeriodReader(Protocol):
     def find_next_runs(self, job: Job, first: Millis, last: Millis) -> set[Millis]:
         """Return the times in a range of the first run that was not skipped, and the first success.
 
-        Only runs for scheduled times count.
+        Only runs for scheduled times count. One that has given up on its parents is no skip here.
         """
 
     def load_execution(self, execution_id: str) -> Execution | None:

@@ -177,12 +177,19 @@ class Promise:
         return until
 
     def _find_start_of_block(self, blocked):
-        """While the parent's run is itself waiting, it has not failed and may yet take place."""
+        """While the parent's run is itself waiting, it has not failed and may yet take place.
+
+        Nor is the child of a poll blocked before the poll's next run has ended.
+        """
         parent = self._record.subjects[blocked.name].parent
         needed = [run for run in self._ledger.runs[parent] if run.scheduled <= blocked.scheduled]
         latest = max((run.scheduled for run in needed), default=None)
         waits = [run for run in needed if run.scheduled == latest and run.result == Result.BLOCKED]
-        return max([blocked.at, *map(self._ledger.find_end_of_wait, waits)])
+        later = [run for run in self._ledger.runs[parent] if run.scheduled > blocked.scheduled]
+        following = later[:1] if self._record.subjects[parent].every < HOUR else []
+        waits += (run for run in following if run.result == Result.BLOCKED)
+        ends = [*map(self._ledger.find_end_of_wait, waits), *(run.at for run in following)]
+        return max([blocked.at, *ends])
 
     def _is_cause_named(self, blocked):
         for name in self._record.list_ancestors(blocked.name):

@@ -11,7 +11,7 @@ from tests.support.scale import sampled, scaled
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.parametrize("seed", sampled(range(1, 31), 8, 22))
+@pytest.mark.parametrize("seed", sampled(range(1, 31), 8, 12, 22))
 def test_every_stretch_is_heard_on_sqlite(seed):
     assert Oracle(simulate(seed)).violations == {}
 

@@ -37,6 +37,7 @@ _TRY_LOCK_CONCERNED = (
     select(backfills.c.id)
     .where(text(RUNNING))
     .where(in_ids(backfills.c.job_id) | backfills.c.job_id.in_(_CHILDREN))
+    .with_hint(backfills, "INDEXED BY backfills_due", "sqlite")
     .with_for_update(skip_locked=True)
 )
 _WAKE = update(backfills).where(in_ids(backfills.c.id)).values(check_at=bindparam("now"))

@@ -128,6 +128,7 @@ _EARLIEST = union_all(
     )
 )
 _SCHEDULED = _IN_RANGE.where(_IS_SCHEDULED).order_by(_run.id).limit(_LIMIT)
+_HAS_TRIED = (_run.state != State.SKIPPED.value) | (_run.reason == Reason.UPSTREAM.value)
 _NEXT_RUNS = union_all(
     *(
         select(query.where(condition).order_by(order).limit(1).subquery())
@@ -135,7 +136,7 @@ _NEXT_RUNS = union_all(
             (_IN_RANGE.where(_IS_SCHEDULED), _run.id),
             (_RERUNS_IN_RANGE, _run.original_fire_time),
         )
-        for condition in (_run.state != State.SKIPPED.value, _SUCCEEDED)
+        for condition in (_HAS_TRIED, _SUCCEEDED)
     )
 )
 _NEWEST_SUCCESSES = _IN_RANGE.where(_SUCCEEDED).order_by(_run.id.desc()).limit(NEWEST_READ)
