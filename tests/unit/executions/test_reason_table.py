@@ -35,7 +35,7 @@ COLUMNS = {
     "s": "domain/wording/runs.py RUN_WORDS",  # A run has words for it.
     "t": "domain/wording/runs.py _HANDLER_SKIPS",  # A failed run has other words for its handler.
     "u": "domain/runners/rolling_runs.py _STOPS",  # A stopped rolling run has other words for it.
-    "v": "domain/periods/parents.py ROUTINE_SKIPS",  # A child need not wait for that very time.
+    "v": "domain/periods/later_results.py ROUTINE_SKIPS",  # A child needs no run for that time.
     "w": "store/sql/alerts/misfires.py _LEFT_OUT",  # An earlier misfire is no news.
 }
 
