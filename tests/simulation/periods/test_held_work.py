@@ -238,6 +238,24 @@ def test_responses_warn_only_of_work_that_will_not_run():
 
 
 @pytest.mark.slow
+def test_the_repair_runs_no_time_of_a_parent_that_was_not_held():
+    """Whoever may pause the child need not be allowed to run its parent."""
+
+    async def story(shop):
+        await shop.put("export", DATED, overlap="skip", **AT_TEN)
+        await shop.put("load", after=["export"])
+        await shop.hold("load")
+        await shop.until(10 * MINUTE - 5)
+        shop.takes["export"] = 10
+        await shop.api("POST", "/jobs/export/trigger", {"fire_time": "2027-01-11"})
+        await shop.until(ENDS + 4 * MINUTE)
+        assert shop.work("export", ENDS) == shop.work("load") == []
+        assert sorted(await shop.listed()) == ["export", "load"]
+
+    run(story)
+
+
+@pytest.mark.slow
 def test_the_repair_repeats_no_failure_of_a_parent():
     async def story(shop):
         await shop.put("export", retry={"max_attempts": 1}, **AT_TEN)

@@ -2,7 +2,8 @@
 
 1. It runs the stopped entries, the latest stopped time of an untracked job, and the runs of later
    jobs that have given up on these.
-2. It leaves what a call may have done, and repeats no failure, because nobody has chosen that.
+2. It leaves what a call may have done, and the undone work of parents that were not held. Nobody
+   has chosen that, and whoever paused the job may not be allowed to run it.
 3. Linked jobs that have resumed share one repair, which orders them.
 4. It waits for a running backfill, and for the held work of the jobs before it.
 """
@@ -54,7 +55,7 @@ def plan_held_repair(
         plan = plan_repair_of_entries(reader, job, accepts_input, entries) if entries else _NOTHING
     except InvalidInput:  # The chain is too large for one repair, so its work stays listed.
         plan = _NOTHING
-    return HeldRepair(ready, replace(plan, steps=_omit_failures(plan.steps, entries)))
+    return HeldRepair(ready, replace(plan, steps=_omit_other_work(plan.steps, entries)))
 
 
 def _is_free(reader: PeriodReader, job: Job, held: Sequence[Pause], busy: Collection[str]) -> bool:
@@ -124,15 +125,15 @@ def _list_followers(
                 yield Entry(child, period)
 
 
-def _omit_failures(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Selection]:
-    """Leave out the periods of parents that a repair adds, if they have begun a call."""
+def _omit_other_work(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Selection]:
+    """Leave out the periods that a repair adds, unless the held work will start them anyway."""
     chosen = {(job.id, period.key) for job, period in held}
     kept: dict[str, Selection] = {}
     for step in steps:
         wanted = [
             period
             for period in step.wanted
-            if (step.job.id, period.key) in chosen or not _has_called(period)
+            if (step.job.id, period.key) in chosen or _starts_by_itself(period)
         ]
         if wanted:
             kept[step.job.id] = replace(
@@ -144,5 +145,5 @@ def _omit_failures(steps: Sequence[Selection], held: Sequence[Entry]) -> list[Se
     return list(kept.values())
 
 
-def _has_called(period: Period) -> bool:
-    return period.reason is Cause.RUNNING or any(run.attempts for run in period.runs)
+def _starts_by_itself(period: Period) -> bool:
+    return period.awaits_parents or period.reason is Cause.NOT_STARTED
