@@ -22,7 +22,7 @@ ROUTINE_SKIPS = frozenset({Reason.MISFIRE, Reason.OVERLAP, Reason.PARENT_SKIPPED
 """The reasons for which a job leaves out a time although no run of it has gone wrong."""
 
 MAX_SKIPS = 50
-"""After this many skipped times in a row, a poll's next run is no longer counted on.
+"""After this many skipped times in a row, a child stops counting on its poll's next run.
 
 The poll hangs, and its child's waiting runs would otherwise pile up without a limit.
 """

@@ -2,26 +2,19 @@
 
 from collections.abc import Collection
 
-from sqlalchemy import select
-
 from tocsin.domain.components.undone_work import dropped_work_problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.held_work import list_stopped_work
-from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.jobs.streaming import load_jobs
-from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.jobs.locking import lock_jobs_and_runs
 from tocsin.store.sql.periods.marks import release_pauses
 from tocsin.store.sql.periods.reader import read_periods_in
-
-_LOCK_JOBS = select(jobs.c.id).where(in_ids(jobs.c.id)).order_by(jobs.c.id).with_for_update()
 
 
 def release_held_work(tx: Transaction, job_ids: Collection[str], *, now: Millis) -> None:
     """Implement ``PeriodStore.release_held_work``."""
-    tx.conn.execute(_LOCK_JOBS, {"ids": sorted(job_ids)})
-    found = load_jobs(tx.conn, tx.cache, job_ids)
+    found = {job.id: job for job in lock_jobs_and_runs(tx, sorted(job_ids))}
     for job_id in job_ids:
         if (job := found.get(job_id)) is None:
             release_pauses(tx.conn, job_id)
