@@ -5,14 +5,20 @@ from msgspec.structs import replace
 from tocsin.delivery.http import HttpOutcome
 from tocsin.delivery.http.excerpt import is_compressed
 from tocsin.domain.deferred.attempts import ACCEPTED
-from tocsin.domain.executions.declared_outputs import judge_outputs, read_outputs
+from tocsin.domain.executions.declared_outputs import (
+    Found,
+    judge_outputs,
+    read_answer,
+    refuse_secrets,
+)
 from tocsin.domain.executions.model import Attempt
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.numbers.rules import NumberRules
 from tocsin.domain.numbers.runs import judge_success
 from tocsin.domain.numbers.scanner import CUT
-from tocsin.domain.secrets.value_masking import Mask
+from tocsin.domain.secrets.value_masking import MASK, Mask
 from tocsin.domain.targets.base import Target
+from tocsin.domain.targets.http import HttpTarget
 
 
 def find_keyword_error(outcome: HttpOutcome, target: Target) -> str | None:
@@ -46,12 +52,18 @@ def check_response_outputs(
     attempt: Attempt, outcome: HttpOutcome, spec: JobSpec, mask: Mask | None
 ) -> Attempt:
     """Add the outputs in a response to an attempt, and fail a success that lacks one."""
-    if outcome.status == ACCEPTED and spec.target.deferral is not None:
+    target = spec.target
+    if outcome.status == ACCEPTED and target.deferral is not None:
         return attempt
-    hint = "return it as a member of a JSON object"
+    found: Found = {}
+    cure = "return a JSON object with that member, or only lines of NAME=VALUE"
     if is_compressed(outcome.excerpt):
-        hint = "the response is compressed"
+        cure = "the response is compressed"
     elif outcome.truncated:
-        hint = "only the beginning of the response was read"
-    found = read_outputs(spec.outputs, outcome.excerpt, mask, is_cut=outcome.truncated)
-    return replace(attempt, **judge_outputs(spec.outputs, found, attempt, hint))
+        cure = "the response is longer than TOCSIN_MAX_RESPONSE allows"
+    else:
+        # A credential's token has been masked already.
+        masked = Mask([MASK]) if isinstance(target, HttpTarget) and target.credential else None
+        found = refuse_secrets(read_answer(spec.outputs, outcome.excerpt), mask)
+        found = refuse_secrets(found, masked)
+    return replace(attempt, **judge_outputs(spec.outputs, found, attempt, cure))

@@ -67,11 +67,12 @@ class Credentials:
 
     def mask(self, values: Mapping[str, str], headers: Iterable[tuple[str, str]]) -> Mask:
         """Return a ``Mask`` that redacts a call's secret values and authorization tokens."""
-        hidden = (
-            *(value for name, value in values.items() if name.startswith(SECRET)),
-            *(value.partition(" ")[2] for _, value in headers),
-        )
-        return Mask(hidden)
+        names = {
+            value: name.removeprefix(SECRET)
+            for name, value in values.items()
+            if name.startswith(SECRET)
+        }
+        return Mask((*names, *(value.partition(" ")[2] for _, value in headers)), names)
 
 
 def _render_authorization_header(auth: TargetAuth, values: Mapping[str, str]) -> str:

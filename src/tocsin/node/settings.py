@@ -354,9 +354,9 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         1_048_576,
         ge=0,
         le=1_073_741_824,
-        description="How much of a response's body Tocsin searches for a job's keywords. A longer "
-        "response is not an error. Tocsin reads and discards up to eight times this size, and "
-        "then closes the connection.",
+        description="How much of a response's body Tocsin searches for a job's keywords and "
+        "numbers. A longer response is an error only if the job has outputs. Tocsin reads and "
+        "discards up to eight times this size, and then closes the connection.",
     )
     excerpt: Bytes = Field(
         4_096,

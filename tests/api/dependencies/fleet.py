@@ -4,6 +4,8 @@ Every job is a command for the label ``db``. The host that asks first gets what 
 and a test chooses that order, so a run that is not bound to its parent's host goes to another.
 """
 
+import re
+from collections import defaultdict
 from datetime import UTC, datetime
 from typing import NamedTuple
 
@@ -38,7 +40,10 @@ class Fleet(CommandLab):
         self._start_command, self.hand_over = self.hand_over, self._start
         self.hosts, self.offline, self.first = {}, set(), {}
         self.scripts = {}
-        """By job, a function of the `Started`: it returns output, or an exit status and output."""
+        """By job, a function of the `Started`: it returns output, or an exit status and output.
+
+        What follows `NAME=` in a line of that is also written to the file of the output `NAME`.
+        """
         self.started, self.hanging = [], {}
 
     async def add_hosts(self, *names, labels=("db",)):
@@ -131,7 +136,10 @@ class Fleet(CommandLab):
         run, runner = self.hanging.pop((job, host)), self.hosts[host]
         if text:
             await runner.output(run, 0, text.encode())
-        await runner.send(run, "result", exit_code=status, **report)
+        files = defaultdict(lambda: {"text": ""})
+        for name, value in re.findall(r"(?m)^(\w+)=(.*\n?)", text):
+            files[name]["text"] += value
+        await runner.send(run, "result", exit_code=status, outputs=files, **report)
 
     def fail(self, job, *hosts, text=""):
         """Have a job fail, on some hosts or on all."""

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.dependencies.fleet import FILE, HANG, NIGHTLY, ON_DEMAND, fleet, on_each_store
+from tests.api.dependencies.fleet import FILE, NIGHTLY, ON_DEMAND, fleet, on_each_store
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.resources.plans import send
 from tests.api.runners.commands import quick
@@ -48,12 +48,10 @@ async def test_a_value_passes_down_a_chain_and_each_run_shows_what_it_gave_and_g
 @pytest.mark.parametrize(
     ("text", "why"),
     [
-        pytest.param("done\n", "file is missing", id="missing"),
-        pytest.param("+ file=/x\n", "file is missing", id="only in a trace"),
-        pytest.param(f"file={'x' * 1_001}\n", "at most 1,000 characters", id="too long"),
-        pytest.param("file=a\tb\n", "control character", id="invalid"),
-        pytest.param("file=s3://u:correct-horse@h/x\n", "contains a secret", id="a secret"),
-        pytest.param("file=s3://u:***@h/x\n", "contains a secret", id="masked by the runner"),
+        pytest.param("done\n", "no value for the output file", id="missing"),
+        pytest.param(f"file={'x' * 1_001}\n", "at most 1,000 are allowed", id="too long"),
+        pytest.param("file=a\tb\n", "U+0009", id="invalid"),
+        pytest.param("file=s3://u:correct-horse@h/x\n", "contains the secret KEY", id="a secret"),
     ],
 )
 async def test_a_success_with_an_unusable_output_fails_for_a_check_without_a_retry(
@@ -65,21 +63,10 @@ async def test_a_success_with_an_unusable_output_fails_for_a_check_without_a_ret
     fleet.scripts["dump"] = lambda _: text
     assert await fleet.go("12T01:00") + await fleet.wait(1) == ["dump@a"]
     run = await fleet.last("dump")
-    assert (run["state"], run["error_kind"], why in run["error"]) == ("failed", "expect", True)
+    assert (run["state"], run["error_kind"], why in run["error"]) == ("failed", "output", True)
     assert "outputs" not in run
     assert "correct-horse" not in str(run)
     assert ("dump", "check") in await fleet.undone()
-
-
-async def test_a_secret_that_is_split_between_chunks_is_no_value(fleet):
-    await fleet.api.ask("PUT", "/api/v1/secrets/KEY", status=201, json={"value": "correct-horse"})
-    await chain(fleet, target={"env": {"KEY": "{{ secret.KEY }}"}})
-    fleet.scripts["dump"] = lambda _: HANG
-    await fleet.go("12T01:00")
-    for offset, data in ((0, b"file=correct"), (12, b"-horse")):
-        await fleet.hosts["a"].output(fleet.hanging["dump", "a"], offset, data)
-    await fleet.end("dump", "a")
-    assert "contains a secret" in (await fleet.last("dump"))["error"]
 
 
 async def test_a_value_that_breaks_the_childs_pattern_fails_it_without_a_call(on_each_store):
@@ -164,7 +151,7 @@ async def test_a_mark_passes_the_parents_parameters_and_the_outputs_that_it_give
     ("changes", "status"),
     [
         pytest.param({"outputs": {"size": "1"}}, 422, id="an undeclared name"),
-        pytest.param({"outputs": {"file": "a\nb"}}, 422, id="an invalid value"),
+        pytest.param({"outputs": {"file": "a\tb"}}, 422, id="an invalid value"),
         pytest.param({"status": "skipped"}, 422, id="work that was not done"),
         pytest.param({"periods": ["2027-01-12", "2027-01-13"]}, 422, id="several nights"),
         pytest.param({"periods": ["2027-01-14"]}, 409, id="a night that succeeded"),
@@ -241,10 +228,12 @@ async def test_each_trigger_passes_its_own_parameters_to_the_children(on_each_st
 @pytest.mark.parametrize(
     ("text", "params", "expected"),
     [
-        pytest.param("file=/tmp/x\n", FILE, ["/tmp/x"], id="printed before the failure"),
+        pytest.param("file=/tmp/x\n", FILE, ["/tmp/x"], id="written before the failure"),
         pytest.param("file=/tmp/x", WITH_DEFAULT, ["none"], id="a line that may be cut off"),
-        pytest.param("", WITH_DEFAULT, ["none"], id="nothing printed, so the default"),
-        pytest.param("", FILE, [], id="nothing printed, and no default"),
+        pytest.param("", WITH_DEFAULT, ["none"], id="nothing written, so the default"),
+        pytest.param("file=\n", WITH_DEFAULT, ["none"], id="an empty file offers nothing"),
+        pytest.param("file=a\nfile=b\n", WITH_DEFAULT, [], id="several lines"),
+        pytest.param("", FILE, [], id="nothing written, and no default"),
     ],
 )
 async def test_what_a_handler_inherits_from_the_failed_run(fleet, text, params, expected):
@@ -376,16 +365,16 @@ async def test_a_job_must_offer_what_its_handler_cannot_do_without(fleet):
 @pytest.mark.parametrize(
     ("output", "details", "expected"),
     [
-        pytest.param(b"file=a\n", {}, {"file": "a"}, id="in its output"),
-        pytest.param(b"working\n", {"file": "a"}, {"file": "a"}, id="in its result"),
-        pytest.param(b"working\n", {}, None, id="missing"),
+        pytest.param(b"file=a\n", "{}", None, id="its log is not read"),
+        pytest.param(b"file=b\n", '{"file": "a"}', {"file": "a"}, id="in its result"),
+        pytest.param(b"", '{"file": [1.10, "b"]}', {"file": "1.10\nb"}, id="an array, as written"),
     ],
 )
 async def test_deferred_work_gives_its_values(quick, output, details, expected):
     await quick.create({}, outputs=["file"])
     execution = await quick.trigger()
     await quick.report("output", content=output)
-    await quick.finish("succeeded", details=details)
+    await quick.report("result", content=f'{{"status": "succeeded", "details": {details}}}')
     run = await quick.api.get(f"{EXECUTIONS}/{execution}")
     assert (run.get("outputs"), run["state"]) == (expected, "succeeded" if expected else "failed")
 

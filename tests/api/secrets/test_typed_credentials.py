@@ -169,7 +169,7 @@ async def test_a_run_that_repeats_a_credential_shows_it_nowhere(api, target):
     failed = build.failed_attempt(
         error=text, response=ResponseExcerpt(excerpt=text, truncated=False)
     )
-    masked = mask_attempt(failed, stored)
+    masked = mask_attempt(failed, stored, None)
     assert {masked.error, masked.response.excerpt} == {"no such user: [secret]."}
 
 
@@ -215,7 +215,7 @@ async def test_a_commands_output_is_masked_after_its_results_are_read(quick, cut
     edit = {"target": {"env": {"DB_PASSWORD": "another-one"}}}
     await quick.api.ask("PATCH", f"{JOBS}/export", status=200, json=edit)
     await runner.output(run, cut, text[cut:])
-    await runner.send(run, "result", exit_code=0)
+    await runner.send(run, "result", exit_code=0, outputs={"login": {"text": TOKEN}})
     path = f"{API}/executions/{run.partition('.')[0]}"
     assert (await quick.outcome(execution))[0] == "succeeded"
     assert (await quick.api.get(path))["outputs"] == {"login": TOKEN}

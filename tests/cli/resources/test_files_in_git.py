@@ -29,7 +29,7 @@ jobs:
         ESCAPED: "{{{{ var.host }}"
   - name: b
     schedule: {at: "2099-01-01T00:00:00+0000"}
-    target: {command: "echo {{ var.host }}", shell: /bin/sh, runner: [db]}
+    target: {command: "echo {{ var.of_terraform }}", shell: /bin/sh, runner: [db]}
   - name: c
     target: {url: "https://example.com", body: {args: ["{{ var.port }}"]}}
 """
@@ -98,7 +98,7 @@ def test_the_manuals_repository_goes_through_staging_and_production(shell, tmp_p
 @pytest.mark.parametrize("command", [("apply",), ("jobs", "apply", "-f")], ids=" ".join)
 def test_variables_keep_their_types_and_stay_out_of_scripts(shell, tmp_path, command):
     (tmp_path / "v.yaml").write_text("tags: [a, b]\nport: 5432\nhost: old\nkey: 007\nv: 1.10\n")
-    (tmp_path / "run.sh").write_bytes("\ufeff#!/bin/sh\r\necho '{{ var.host }}'\r\n".encode())
+    (tmp_path / "run.sh").write_bytes("\ufeff#!/bin/sh\r\necho '{{ var.other }}'\r\n".encode())
     shell.write(WITH_VARIABLES)
     values = ("--vars", str(tmp_path / "v.yaml"), "--var", "host=a=b", "--var", "tries=4")
     shell.run(*command, str(shell.path), *values, "--var", "all=true")
@@ -117,8 +117,8 @@ def test_variables_keep_their_types_and_stay_out_of_scripts(shell, tmp_path, com
         "V": "v1.10",
         "ESCAPED": "{{{{ var.host }}",
     }
-    assert job["target"]["command"] == "#!/bin/sh\necho '{{ var.host }}'\n"
-    assert show(shell, "b")["target"]["command"] == "echo {{ var.host }}"
+    assert job["target"]["command"] == "#!/bin/sh\necho '{{ var.other }}'\n"
+    assert show(shell, "b")["target"]["command"] == "echo {{ var.of_terraform }}"
     assert show(shell, "c")["target"]["body"] == {"args": [5432]}
 
 
@@ -184,3 +184,43 @@ def test_a_new_time_for_a_parent_of_many_children_conflicts_with_nothing(shell):
         write(hour)
         assert "failed" not in shell.apply()
         assert shell.apply("--check").endswith("Plan: 101 unchanged\n")
+
+
+@pytest.mark.parametrize("command", [("apply",), ("jobs", "apply", "-f")])
+@pytest.mark.parametrize("script", ["script_file: run.sh", "command: '{text}', shell: /bin/sh"])
+def test_a_script_that_expects_a_given_variable_is_refused(shell, tmp_path, command, script):
+    (tmp_path / "run.sh").write_text(f"#!/bin/sh\n{(text := 'mkdir dumps/{{ var.stage }}')}\n")
+    target = f"    target: {{{script.replace('{text}', text)}, runner: [db]}}"
+    (file := tmp_path / "jobs.yaml").write_text(JOB + target)
+    refused = shell.run(*command, str(file), "--var", "stage=production", status=2)
+    assert 'env: {STAGE: "{{ var.stage }}"}' in " ".join(refused.split())
+    shell.run(*command, str(file), "--var", "other=1")
+
+
+TYPED = {
+    "jobs.yaml": """\
+x-version: &version 1.10
+x-env: &env {PGPORT: 5432, UMASK: 0027}
+jobs:
+  - name: a
+    target:
+      {command: a, runner: [db], args: [*version, 1e3], env: {<<: *env, DEBUG: True, V: *version}}
+  - name: b
+    target: {url: "https://example.com", headers: {X-V: 1.10}, body: {env: {n: 1.10}}}
+""",
+    "jobs.json": """[
+{"name": "a", "target": {"command": "a", "runner": ["db"], "args": [1.10, 1e3],
+ "env": {"PGPORT": 5432, "UMASK": "0027", "DEBUG": "True", "V": 1.10}}},
+{"name": "b", "target": {"url": "https://example.com", "headers": {"X-V": 1.10},
+ "body": {"env": {"n": 1.10}}}}]""",
+}
+
+
+@pytest.mark.parametrize("name", TYPED)
+def test_numbers_and_booleans_in_env_headers_and_args_are_the_typed_text(shell, tmp_path, name):
+    (file := tmp_path / name).write_text(TYPED[name])
+    shell.run("apply", str(file))
+    command, call = (show(shell, job)["target"] for job in "ab")
+    assert command["env"] == {"PGPORT": "5432", "UMASK": "0027", "DEBUG": "True", "V": "1.10"}
+    assert (command["args"], call["headers"]) == (["1.10", "1e3"], {"X-V": "1.10"})
+    assert call["body"] == {"env": {"n": 1.1}}

@@ -29,7 +29,7 @@ from tocsin.domain.calendars.dates import parse_date_list
 from tocsin.domain.calendars.imports import select_entries
 from tocsin.domain.calls.placeholders import JsonTemplate, Template
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.executions.declared_outputs import keep_usable, read_outputs
+from tocsin.domain.executions.declared_outputs import read_answer, read_file
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.parameter_patterns import matches, pattern_problem
@@ -191,8 +191,8 @@ READERS = {
     "envelope": Reader(read_envelope, ENVELOPES, (InvalidInput,)),
     "output": Reader(read_output, [samples.OUTPUT]),
     "values": Reader(
-        lambda text: keep_usable(read_outputs(["file"], text, None)),
-        ["working\nfile=/a.sql\r\n", '{"file": 1.10, "a": [null]}'],
+        lambda text: (read_answer(["file"], text), read_file("file", text, has_failed=False)),
+        ["rows=1\nfile=/a.sql\r\n", '{"file": 1.10, "a": [null]}'],
     ),
     "delivery": Reader(
         partial(read_delivery, "application/x-www-form-urlencoded"),

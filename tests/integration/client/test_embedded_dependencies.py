@@ -33,7 +33,7 @@ async def test_a_function_inherits_what_another_returns(database):
 
     @scheduled(every="1s", outputs=["file", "rows"])
     async def export():
-        return {"file": "orders.csv", "rows": 17, "other": [1]}
+        return {"file": b"orders.csv", "rows": {17}, "other": [1]}
 
     @scheduled(after=["export"], params={"file": {"inherit": True}, "rows": {"inherit": True}})
     async def publish(file, rows):

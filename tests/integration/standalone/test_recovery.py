@@ -257,3 +257,37 @@ def test_a_run_that_cannot_be_recorded_fails_and_says_why(host, node):
     resource.prlimit(host.process.pid, resource.RLIMIT_FSIZE, (4_096, 4_096))
     assert "cannot write to its state directory" in node.offer("quick").wait()["error"]
     assert host.ledger() == ONCE
+
+
+OUTPUTS = {"outputs": {"v": "V"}, "max_output_bytes": 1_000, "mask": [], "secret_names": []}
+
+
+def test_the_values_of_outputs_survive_on_disk(host, node):
+    host.define(gives='seq 3 >"$V"')
+    node.before["result"] = UNAVAILABLE
+    run = node.offer("gives", **OUTPUTS)
+    host.wait_for_log("run.ended")
+    power_cut(host)
+    change_boot_id(host)
+    node.before.clear()
+    host.restart()
+    assert (run.wait()["outputs"], host.ledger()) == ({"v": {"text": "1\n2\n3\n"}}, ONCE)
+    wait_until(lambda: not list(host.state.glob("*.values")), "they are removed")
+
+
+def test_a_lost_run_leaves_no_files_of_outputs(host, node):
+    host.define(gives={"script": 'echo x >"$V"; echo "$V"; sleep 600', "kill_after": "200ms"})
+    run = node.offer("gives", **OUTPUTS)
+    run.wait_for_output("\n")
+    host.kill_supervisors()
+    assert (run.wait()["stopped"], Path(run.output.strip()).parent.exists()) == ("lost", False)
+
+
+@pytest.mark.slow
+def test_values_that_a_proxy_rejects_do_not_hold_back_the_result(host, node):
+    host.define(gives='echo x >"$V"')
+    node.before["result"] = (413, "too large")
+    run = node.offer("gives", **OUTPUTS)
+    node.wait_for("result", 6)
+    node.before.clear()
+    assert "could not be sent" in run.wait()["outputs"]["v"]["problem"]

@@ -1,7 +1,13 @@
 import { Button, Checkbox, NativeSelect, TagsInput, TextInput } from "@mantine/core";
 import { IconPlus, IconX } from "@tabler/icons-react";
 import { errorsAt, type FieldError, type Flag } from "../lib/fields";
-import { type ParameterRow, parameterRow } from "../lib/parameters";
+import {
+  type ParameterRow,
+  parameterRow,
+  usesParameter,
+  withInherit,
+  withName,
+} from "../lib/parameters";
 
 const MAX_PARAMETERS = 20;
 const MONO = { input: "mono" };
@@ -9,13 +15,20 @@ const MONO = { input: "mono" };
 /** The declarations of the values that a trigger may set. */
 export function ParameterFields({
   rows,
+  offered,
+  target,
   onChange,
   errors,
 }: {
   rows: readonly ParameterRow[];
+  /** The parents that offer each name. */
+  offered: ReadonlyMap<string, readonly string[]>;
+  /** The target as it would be saved. */
+  target: object | undefined;
   onChange: (rows: ParameterRow[]) => void;
   errors: readonly FieldError[];
 }) {
+  const untaken = [...offered].filter(([name]) => !rows.some((row) => row.name.trim() === name));
   return (
     <>
       <p className="dim" style={{ margin: "0 0 10px" }}>
@@ -50,7 +63,14 @@ export function ParameterFields({
               padding: "0 0 12px",
             }}
           >
-            <TextInput label="Parameter" placeholder="customer" {...input("name")} />
+            <TextInput
+              label="Parameter"
+              placeholder="customer"
+              {...input("name")}
+              onChange={({ currentTarget: { value } }) =>
+                change(withName(row, value, offered.has(value.trim())))
+              }
+            />
             <TextInput
               label="Default"
               disabled={row.required}
@@ -74,12 +94,9 @@ export function ParameterFields({
               ]}
               value={row.inherit}
               error={errorsAt(errors, `${field}.inherit`)}
-              onChange={({ currentTarget }) => {
-                const inherit = currentTarget.value as Flag;
-                // A new row has an empty default, which would hide that a value is missing.
-                change({ inherit, required: row.required || (inherit === "true" && !row.default) });
-              }}
+              onChange={({ currentTarget: { value } }) => change(withInherit(row, value as Flag))}
             />
+            <Advice row={row} parents={offered.get(row.name.trim())} target={target} />
             <TagsInput
               style={{ gridColumn: "span 12" }}
               label="Choices"
@@ -117,7 +134,9 @@ export function ParameterFields({
               <Checkbox
                 label="Required"
                 checked={row.required}
-                onChange={(event) => change({ required: event.currentTarget.checked })}
+                onChange={(event) =>
+                  change({ required: event.currentTarget.checked, preselected: undefined })
+                }
               />
               <Button
                 variant="subtle"
@@ -135,14 +154,72 @@ export function ParameterFields({
       <p className="tone-bad" style={{ margin: 0 }}>
         {errors.find(({ field }) => field === "params")?.message}
       </p>
-      <Button
-        variant="default"
-        leftSection={<IconPlus size={14} aria-hidden="true" />}
-        disabled={rows.length >= MAX_PARAMETERS}
-        onClick={() => onChange([...rows, parameterRow()])}
-      >
-        Add parameter
-      </Button>
+      <div style={{ display: "flex", flexWrap: "wrap", gap: 8 }}>
+        <AddButton rows={rows} onChange={onChange} label="Add parameter" />
+        {untaken.map(([name, parents]) => (
+          <AddButton
+            key={name}
+            rows={rows}
+            onChange={onChange}
+            name={name}
+            label={`Take ${name} from ${parents.join(", ")}`}
+          />
+        ))}
+      </div>
     </>
+  );
+}
+
+/** Adds an empty row, or one that inherits `name`. */
+function AddButton({
+  rows,
+  onChange,
+  name = "",
+  label,
+}: {
+  rows: readonly ParameterRow[];
+  onChange: (rows: ParameterRow[]) => void;
+  name?: string;
+  label: string;
+}) {
+  return (
+    <Button
+      variant="default"
+      leftSection={<IconPlus size={14} aria-hidden="true" />}
+      disabled={rows.length >= MAX_PARAMETERS}
+      onClick={() => onChange([...rows, withName(parameterRow(), name, name !== "")])}
+    >
+      {label}
+    </Button>
+  );
+}
+
+/** Says why a parent's value would not reach the target. */
+function Advice({
+  row,
+  parents,
+  target,
+}: {
+  row: ParameterRow;
+  parents: readonly string[] | undefined;
+  target: object | undefined;
+}) {
+  const name = row.name.trim();
+  // A function gets each parameter as an argument.
+  const isUsed = !name || usesParameter(target, name) || (target && "function" in target);
+  const isUnused = row.inherit === "true" && !isUsed;
+  if (!(isUnused || (parents && !row.inherit))) return null;
+  return (
+    <div className="tone-warn wrap" role="status" style={{ gridColumn: "span 12" }}>
+      {isUnused ? (
+        <>
+          The target never uses this value, so only later jobs get it. Put{" "}
+          <code>{`{{ param.${name} }}`}</code> into its{" "}
+          {target && "command" in target ? "arguments or environment" : "URL, headers or body"}.
+        </>
+      ) : (
+        `${parents?.join(", ")} offers ${name}. Set Inherit to Yes to take that value.`
+      )}
+    </div>
   );
 }

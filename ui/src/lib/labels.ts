@@ -48,6 +48,7 @@ const KIND_LABELS: Record<ErrorKind, string> = {
   exit: "command failed",
   keyword: "failed by keyword",
   expect: "unexpected number",
+  output: "missing or unusable output",
   not_started: "not started",
   runner_lost: "outcome unknown",
   cancelled: "cancelled",
@@ -176,6 +177,12 @@ export function explainError(kind: string, status: number | null, target = ""): 
       description:
         "The run ended normally, but a number in its output is missing or out of bounds.",
       remedy: "Check what the run has done before you retry it, or change the job's bounds.",
+    },
+    output: {
+      title: "Missing or unusable output",
+      description: "The run ended normally, but later jobs cannot get a value that it declares.",
+      remedy:
+        "Correct the job as the message says. If this run did its work, mark it as done and enter the value.",
     },
     not_started: {
       title: "Command did not start",

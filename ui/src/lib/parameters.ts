@@ -21,6 +21,8 @@ export interface ParameterRow {
   path: string;
   description: string;
   inherit: Flag;
+  /** What the row had before its name preselected Inherit. */
+  preselected?: { inherit: Flag; required: boolean } | undefined;
 }
 
 export function parameterRow(name = "", saved: ParameterOut = { default: "" }): ParameterRow {
@@ -35,6 +37,26 @@ export function parameterRow(name = "", saved: ParameterOut = { default: "" }): 
     description: saved.description ?? "",
     inherit: toFlag(saved.inherit),
   };
+}
+
+/** A row with another Inherit. A new one's empty default would hide that a value is missing. */
+export function withInherit(row: ParameterRow, inherit: Flag): ParameterRow {
+  const required = (row.preselected ?? row).required || (inherit === "true" && !row.default);
+  return { ...row, inherit, required, preselected: undefined };
+}
+
+/** A renamed row. It inherits a name that is offered, until somebody has chosen otherwise. */
+export function withName(row: ParameterRow, name: string, isOffered: boolean): ParameterRow {
+  const own = row.preselected ? { ...row, ...row.preselected, preselected: undefined } : row;
+  if (!isOffered || own.inherit) return { ...own, name };
+  const preselected = { inherit: own.inherit, required: own.required };
+  return { ...withInherit(own, "true"), name, preselected };
+}
+
+/** Whether a target, as JSON, has the placeholder of a parameter. */
+export function usesParameter(target: unknown, name: string): boolean {
+  const used = JSON.stringify(target ?? {}).matchAll(/\{\{\s*param\.(\w+)/g);
+  return [...used].some((match) => match[1] === name);
 }
 
 /** The input for a run's value. A run that `follows` its parents' runs can inherit from them. */

@@ -13,6 +13,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { Panel } from "../components/Panel";
 import { ParentFields } from "../dependencies/ParentFields";
+import { useOfferedValues } from "../dependencies/useOfferedValues";
 import { useParentSchedule } from "../dependencies/useParentSchedule";
 import { CurlImport } from "../editor/CurlImport";
 import { defaultJobName } from "../editor/defaultName";
@@ -90,6 +91,8 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
     onError: (error) => editor.setProblem({ title: "Could not send the test call", error }),
   });
   const used = usedOptions(form);
+  const offered = useOfferedValues(form.schedule.kind === "on_demand" ? [] : form.after);
+  const inheritable = offered.size > 0 ? `; can inherit ${[...offered.keys()].join(", ")}` : "";
   const declared = useDeclaration(stored);
   if (stored && declared) {
     return (
@@ -174,7 +177,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       </Section>
       <Advanced
         title="More options"
-        summary="Tags, retries, parameters"
+        summary={`Tags, retries, parameters${inheritable}`}
         open={Object.values(used).includes(true)}
       >
         <TagsInput
@@ -192,11 +195,13 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         <Advanced
           title="Parameters"
           open={used.params}
-          summary={form.params.map((row) => row.name).join(", ") || "None"}
+          summary={form.params.map((row) => row.name).join(", ") || `None${inheritable}`}
           plain
         >
           <ParameterFields
             rows={form.params}
+            offered={offered}
+            target={editor.definition?.target as object | undefined}
             onChange={(params) => set({ params })}
             errors={errors}
           />
@@ -233,7 +238,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           {(canGiveOutputs(form) || form.outputs.length > 0) && (
             <TagsInput
               label="Outputs"
-              description="Values that later jobs inherit. Each success must print NAME=VALUE, or return it in JSON."
+              description={`Values that later jobs inherit. ${howToGiveOutputs(form)}`}
               placeholder="Type a name and press Enter"
               splitChars={[",", " "]}
               isDuplicate={(name, names) => names.includes(name)}
@@ -282,6 +287,12 @@ function dependencySummary({ schedule, after, on_failure, target }: JobForm): st
 
 function canGiveOutputs({ target: { kind, all_runners } }: JobForm): boolean {
   return kind === "url" || kind === "function" || (kind === "command" && !all_runners);
+}
+
+function howToGiveOutputs({ target, outputs: [name = "file"] }: JobForm): string {
+  return target.kind === "command"
+    ? `Write each to its file: echo "$${name}" > "$TOCSIN_OUTPUT_${name.toUpperCase()}"`
+    : `Return each as a member of a JSON object: {"${name}": "…"}`;
 }
 
 function outputSummary({ notify_output, outputs }: JobForm): string {

@@ -8,6 +8,7 @@ import type { ExecutionOut } from "../api/schema";
 import { useSession, WithTags } from "../api/session";
 import { AttemptView, RequestView } from "../components/AttemptView";
 import { askForNote } from "../components/askForNote";
+import { Code } from "../components/Code";
 import { Guarded } from "../components/Guarded";
 import { NextAttempt } from "../components/NextAttempt";
 import { Panel } from "../components/Panel";
@@ -305,9 +306,16 @@ function Values({ label, values }: { label: string; values: Record<string, strin
       <>
         <dt>{label}</dt>
         <dd className="mono wrap">
-          {Object.entries(values).map(([name, value]) => (
-            <div key={name}>{`${name}=${value}`}</div>
-          ))}
+          {Object.entries(values).map(([name, value]) =>
+            value.includes("\n") ? (
+              <details key={name}>
+                <summary>{`${name} has ${value.split("\n").length.toLocaleString("en")} lines`}</summary>
+                <Code text={value} wrap label={`Output ${name}`} maxHeight={260} />
+              </details>
+            ) : (
+              <div key={name}>{`${name}=${value}`}</div>
+            ),
+          )}
         </dd>
       </>
     )

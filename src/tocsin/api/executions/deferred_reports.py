@@ -8,12 +8,13 @@ from typing_extensions import TypedDict
 
 from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_bytes, read_json
+from tocsin.api.http.body import parse_json, read_bytes, stream_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult
 from tocsin.domain.deferred.report_token import REPORT_PATH
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.declared_outputs import parse_as_written
 from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.domain.executions.output import MAX_APPEND, MAX_OFFSET
 from tocsin.domain.jobs.model import Json
@@ -57,6 +58,7 @@ class RunStatusOut(TypedDict):
 
 _ERROR_KINDS = {"succeeded": None, "failed": ErrorKind.EXCEPTION, "cancelled": ErrorKind.CANCELLED}
 _PATH = f"{REPORT_PATH}/{{token}}"
+_SHORTEN = "shorten `details`"
 _STATUS = "Whether to go on"
 
 
@@ -95,9 +97,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @public_route()
     async def report_result(token: Token, request: Request) -> Response:
-        data = await read_json(request, MAX_RESULT, remedy="shorten `details`")
-        result = _read_result(data)
-        return _run_status_response(await context.services.deferred.finish(token, result))
+        raw = b"".join([part async for part in stream_json(request, MAX_RESULT, remedy=_SHORTEN)])
+        result = _read_result(parse_json(raw))
+        written = parse_as_written(raw).get("details") or {}
+        return _run_status_response(await context.services.deferred.finish(token, result, written))
 
 
 def _read_result(data: Json) -> WorkerResult:

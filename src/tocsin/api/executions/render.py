@@ -21,6 +21,7 @@ from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.wording.runs import RUN_WORDS, describe_handler_skip, describe_next_attempt
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.service import OutputPage
 
 
@@ -78,8 +79,11 @@ def _need_json(need: Need) -> AwaitedParentOut:
     }
 
 
-def execution_json(execution: Execution, latest: AttemptDescription | None = None) -> ExecutionOut:
-    """Render an execution as JSON, including all its attempts."""
+def execution_json(
+    execution: Execution, scope: CallerScope, latest: AttemptDescription | None = None
+) -> ExecutionOut:
+    """Render an execution as JSON for a caller, including all its attempts."""
+    execution = scope.mask_run(execution)
     rendered = cast("ExecutionOut", summary_json(execution))
     public = [replace(attempt, work_hash="") for attempt in execution.attempts]
     rendered["attempts"] = cast("list[Any]", attempts_to_json(public))
@@ -155,16 +159,17 @@ def open_attempt_json(attempt: DeferredAttempt) -> OpenAttemptOut:
     }
 
 
-def output_json(page: OutputPage, offset: int) -> OutputOut:
+def output_json(page: OutputPage, offset: int, scope: CallerScope) -> OutputOut:
     """Render the chunks of an execution's output that were read from byte ``offset`` on."""
     items: list[OutputChunkOut] = []
+    mask = scope.mask_log(page.execution)
     for chunk in page.chunks:
         items.append(
             {
                 "offset": chunk.offset,
                 "omitted": chunk.offset - offset,
                 "attempt": chunk.attempt,
-                "text": chunk.data.decode(errors="replace"),
+                "text": mask(chunk.data.decode(errors="replace"), truncated=True),
             }
         )
         offset = chunk.end

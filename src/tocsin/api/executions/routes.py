@@ -92,10 +92,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )
         next_cursor = encode_cursor(page.next, order)
         described = await service.describe(page.items)
+        scope = get_caller_scope(request)
         items = [
-            execution_json(run, described.get(run.id)) async for run in cooperatively(page.items)
+            execution_json(run, scope, described.get(run.id))
+            async for run in cooperatively(page.items)
         ]
-        hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
+        hidden = context.services.hidden_parents.with_scope(scope)
         return json_response(items_json(await hidden.conceal(items), next_cursor))
 
     @app.post(
@@ -220,7 +222,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         service = scoped(request)
         execution = await service.get(ref)
         described = (await service.describe([execution], with_output=True)).get(execution.id)
-        rendered = execution_json(execution, described)
+        rendered = execution_json(execution, get_caller_scope(request), described)
         if described is not None and (excerpt := described.excerpt()):
             rendered["output_excerpt"] = {"text": excerpt, "is_end": described.output_is_end}
         if (attempt := await service.get_running_attempt(execution)) is not None:
@@ -240,7 +242,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def get_execution_output(
         ref: ExecutionRef, request: Request, offset: _Offset = 0
     ) -> Response:
-        return json_response(output_json(await scoped(request).output(ref, offset), offset))
+        page = await scoped(request).output(ref, offset)
+        return json_response(output_json(page, offset, get_caller_scope(request)))
 
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",
@@ -255,9 +258,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ref: ExecutionRef, request: Request, force: _Force = False
     ) -> Response:
         service = cancellations(request).with_note(await read_note(request))
-        return await concealed_response(
-            context, request, execution_json(await service.cancel(ref, force=force))
-        )
+        rendered = execution_json(await service.cancel(ref, force=force), get_caller_scope(request))
+        return await concealed_response(context, request, rendered)
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",
@@ -318,7 +320,7 @@ async def _accepted_response(
     counts: BulkRetryResult | None = None,
 ) -> Response:
     warn(request, *requested.warnings)
-    rendered = execution_json(requested.execution)
+    rendered = execution_json(requested.execution, get_caller_scope(request))
     if counts is not None:
         rendered["retries"] = _counts_json(counts)
     return await concealed_response(

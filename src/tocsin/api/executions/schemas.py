@@ -244,7 +244,10 @@ class ExecutionOut(ExecutionSummary):
         Annotated[dict[str, str], Field(description="The values that it took with `inherit`.")]
     ]
     outputs: NotRequired[
-        Annotated[dict[str, str], Field(description="The values that it gave for `outputs`.")]
+        Annotated[
+            dict[str, str],
+            Field(description="What it gave for `outputs`. Line breaks separate several values."),
+        ]
     ]
     bound_runners: NotRequired[
         Annotated[list[str], Field(description="The hosts to which `same_runner` has bound it.")]

@@ -46,7 +46,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def get_execution_request(ref: ExecutionRef, request: Request) -> Response:
         scope = get_caller_scope(request)
-        execution = await context.services.executions.with_scope(scope).get(ref)
+        execution = scope.mask_run(await context.services.executions.with_scope(scope).get(ref))
         view = await jobs.with_scope(scope).get(execution.job_id)
         return json_response(
             sent_request_json(await trials.reconstruct_request(view.job, execution))

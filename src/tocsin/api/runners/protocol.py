@@ -22,12 +22,15 @@ from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.domain.calls.placeholder_values import format_fire_time
+from tocsin.domain.calls.placeholders import SECRET
 from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.executions.declared_outputs import MAX_BYTES, name_variable
 from tocsin.domain.executions.keywords import Keywords
 from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.runners.command_results import CommandResult
 from tocsin.domain.runners.model import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
 from tocsin.services.common.validation import validate_input
+from tocsin.services.jobs.parameters import MAX_PARAMS
 from tocsin.services.runners.polls_and_runner_choice import STORE_TIMEOUT
 from tocsin.services.runners.schedules import ScheduleReport, runner_scope
 from tocsin.services.runners.takes_and_results import TakenRun, run_id
@@ -38,6 +41,8 @@ PREFIX = "/api/v1/runner"
 MAX_BODY = 262_144
 MAX_POLL_BODY = 1_048_576
 """A poll may hold the schedules of 2,000 commands."""
+MAX_RESULT_BODY = 6 * MAX_BYTES + MAX_BODY
+"""A result may hold outputs, and JSON takes up to six bytes for each of theirs."""
 HEARTBEAT_INTERVAL = 2 * SECOND
 """How often a runner sends a heartbeat, which is also the longest delay of a cancellation."""
 
@@ -83,6 +88,12 @@ class _OutputIn(_ClaimIn):
     offset: _Bytes
 
 
+class _OutputFileIn(TypedDict, total=False):
+    text: str
+    secret: Annotated[str, Field(max_length=1_000)]
+    problem: Annotated[str, Field(max_length=1_000)]
+
+
 class _ResultIn(_ClaimIn, total=False):
     exit_code: Annotated[int, Field(ge=0, le=255)] | None
     signal: _Line | None
@@ -99,6 +110,7 @@ class _ResultIn(_ClaimIn, total=False):
     failed_line: _Bytes | None
     failure_keyword_index: _Bytes | None
     success_keyword_index: _Bytes | None
+    outputs: Annotated[dict[str, _OutputFileIn], Field(max_length=MAX_PARAMS)]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -197,7 +209,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @public_route()
     async def result(request: Request) -> Response:
         runner = await authenticate(request)
-        body = await _read_body(request, runner, _ResultIn)
+        body = await _read_body(request, runner, _ResultIn, MAX_RESULT_BODY)
         report = convert(body, CommandResult)
         await runs.finish(runner, request.path_params["ref"], body["claim"], report)
         return json_response({})
@@ -251,6 +263,7 @@ async def _cancel_on_disconnect[T](request: Request, work: Coroutine[Any, Any, T
 def _command_json(taken: TakenRun) -> dict[str, object]:
     target, execution = taken.target, taken.run.execution
     keywords = taken.run.attempt.keywords or Keywords()
+    outputs = taken.run.attempt.outputs.names if taken.run.attempt.outputs else ()
     return {
         "id": run_id(taken.run.attempt),
         "execution_id": execution.id,
@@ -276,4 +289,7 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
         "success_keywords": keywords.success,
         "heartbeat_ms": HEARTBEAT_INTERVAL,
         "mask": list(taken.secrets.values()),
+        "secret_names": [name.removeprefix(SECRET) for name in taken.secrets],
+        "outputs": {name: name_variable(name) for name in outputs},
+        "max_output_bytes": MAX_BYTES,
     }

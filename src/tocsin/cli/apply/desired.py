@@ -15,7 +15,7 @@ from tocsin.cli.files.definitions import (
 )
 from tocsin.cli.files.scripts import inline_script, omit_script
 from tocsin.cli.files.text_input import input_name
-from tocsin.cli.files.variables import Variables
+from tocsin.cli.files.variables import Variables, refuse_variables_in_script
 from tocsin.domain.resources.kinds import SECTIONS
 from tocsin.services.common.ids import is_name
 
@@ -71,6 +71,8 @@ def read_desired_state(
             singular = kind.removesuffix("s")
             location = f"{singular} {len(desired.definitions[kind]) + 1} of {where}"
             definition = add_script(clean_definition(item, kind, location), path, location)
+            if with_scripts:
+                refuse_variables_in_script(definition, variables, location)
             first = locations.setdefault((kind, definition["name"]), location)
             if first is not location:
                 raise usage_error(

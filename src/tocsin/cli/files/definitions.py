@@ -12,7 +12,13 @@ from tocsin.cli.common.failure import usage_error
 from tocsin.cli.display.output import print_note
 from tocsin.cli.files.scripts import inline_script
 from tocsin.cli.files.text_input import input_name, read_input
-from tocsin.cli.files.variables import Variables, fill_variables, merge_variables
+from tocsin.cli.files.typed_text import restore_typed_text
+from tocsin.cli.files.variables import (
+    Variables,
+    fill_variables,
+    merge_variables,
+    refuse_variables_in_script,
+)
 from tocsin.importers.documents.parsing import parse_text
 from tocsin.importers.documents.yaml_values import ParseError, ParseErrors, is_json_number
 
@@ -86,6 +92,7 @@ def _read_values(path: str) -> Variables:
 def read_documents(path: str, variables: Variables) -> list[Any]:
     """Read a definition file, and replace its variables."""
     documents = parse_documents(text := read_input(path), input_name(path))
+    restore_typed_text(documents, text)
     return (
         [fill_variables(own, variables, path) for own in documents] if "var." in text else documents
     )
@@ -112,6 +119,7 @@ def read_definitions(
         singular = kind.removesuffix("s")
         location = f"{singular} {len(found[kind]) + 1} of {where}"
         definition = inline_script(clean_definition(item, kind, location), path, location)
+        refuse_variables_in_script(definition, variables, location)
         name = definition["name"]
         if (kind, name) in names:
             raise usage_error(f"{where} has two {kind} named {name}")

@@ -8,6 +8,7 @@ from typing import Any
 
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.files.text_input import input_name
+from tocsin.cli.files.typed_text import FREE_FORM, TEXT_FIELDS
 from tocsin.standalone.runner.shebang import read_shebang
 
 type Variables = Mapping[str, Any]
@@ -15,11 +16,10 @@ type Variables = Mapping[str, Any]
 _VARIABLE = re.compile(r"\{\{\{\{|\{\{ *var\.([\w.-]+) *\}\}")
 """Also matches the escape of a placeholder, so that it is passed over."""
 
-_ALWAYS_TEXT = re.compile(r"\.(?:env|headers|args|runner|tags)\.[^.]+$")
+_ALWAYS_TEXT = re.compile(rf"\.(?:{'|'.join(TEXT_FIELDS)}|runner|tags)\.[^.]+$")
 """The members that no variable's type can change, such as a port in ``env``."""
 
-_FREE_FORM = re.compile(r"\.(?:body|metadata)\.")
-"""In these, the names of members are the user's own, and mean nothing to Tocsin."""
+_FREE_FORM = re.compile(rf"\.(?:{'|'.join(FREE_FORM)})\.")
 
 
 def merge_variables(files: Sequence[Variables], pairs: Sequence[str]) -> Variables:
@@ -52,6 +52,21 @@ def fill_variables(value: Any, variables: Variables, path: str, field: str = "")
         else fill_variables(item, variables, path, f"{field}.{name}")
         for name, item in value.items()
     }
+
+
+def refuse_variables_in_script(job: Mapping[str, Any], variables: Variables, location: str) -> None:
+    """Refuse a script that expects a given variable. Other braces may be meant for another tool."""
+    target = job.get("target")
+    if not (isinstance(target, dict) and "command" in target):
+        return
+    script = target["command"] if _is_script(target, "command", ".target") else ""
+    for name in filter(variables.__contains__, filter(None, _VARIABLE.findall(script))):
+        variable = re.sub(r"\W", "_", name).upper()
+        raise usage_error(
+            f"{location} ({job['name']}): its script contains {{{{ var.{name} }}}}, but variables "
+            f'are not replaced in scripts; add `env: {{{variable}: "{{{{ var.{name} }}}}"}}` to '
+            f'its target, and read "${variable}"'
+        )
 
 
 def _is_script(parent: Mapping[str, Any], name: str, field: str) -> bool:

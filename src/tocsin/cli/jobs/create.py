@@ -192,8 +192,8 @@ def create(
     output: Annotated[
         list[str] | None,
         _target(
-            help="A value that each run gives as a line NAME=VALUE or in JSON; repeatable; '' for "
-            "none.",
+            help="A value that each run gives in the file $TOCSIN_OUTPUT_NAME, or in JSON; "
+            "repeatable; '' for none.",
             metavar="NAME",
         ),
     ] = None,

@@ -43,6 +43,7 @@ _REASONS = {
 }
 """The reasons whose names do not explain them."""
 _VALUES = {"params": "Parameters", "inherited": "Inherited", "outputs": "Outputs"}
+_SHOWN_LINES = 10
 _HOLDS = (("Resumes", "paused_until"), ("Skips", "skipped_fire_at"))
 
 
@@ -188,7 +189,7 @@ def print_execution(execution: Item) -> None:
         table.add("Window from", format_timestamp(since, now))
     for field, label in _VALUES.items():
         for index, (name, value) in enumerate(execution.get(field, {}).items()):
-            table.add("" if index else label, Text(single_line(f"{name}={value}")))
+            table.add("" if index else label, _format_value(name, value))
     if of := execution.get("retry_of"):
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):
@@ -245,6 +246,16 @@ def print_execution(execution: Item) -> None:
     current = {"worker": "", **current}  # A rolling run has its hosts before one has taken it.
     if "runners" in current and is_command_result(current):
         print_command_result(current)
+
+
+def _format_value(name: str, value: str) -> Text:
+    """Show a run's value. Of an output with several lines, show the first ones, and the count."""
+    first, *others = lines = value.split("\n")
+    if not others:
+        return Text(single_line(f"{name}={first}"))
+    shown = "".join(f"\n  {single_line(line)}" for line in lines[:_SHOWN_LINES])
+    more = "\n  … (--json has all)" if lines[_SHOWN_LINES:] else ""
+    return Text(f"{name} has {len(lines):,} lines:{shown}{more}")
 
 
 def _add_open_attempt_rows(table: DetailView, attempt: Item, now: Millis) -> None:

@@ -14,10 +14,10 @@ from tocsin.domain.alerts.incident import AlertType, SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.executions.after_attempt import cancellation_reason, settle_attempt
-from tocsin.domain.executions.declared_outputs import OutputScan, keep_usable, start_scan
+from tocsin.domain.executions.declared_outputs import DeclaredOutputs, declare_outputs
 from tocsin.domain.executions.keywords import Keywords, KeywordSearch
 from tocsin.domain.executions.model import (
-    OUTPUTS,
+    FAILED_CHECKS,
     Attempt,
     ErrorKind,
     Execution,
@@ -107,8 +107,8 @@ class DeferredAttempt(Value, frozen=True, kw_only=True):
     number_rules: NumberRules | None = None
     scans: dict[str, Scan] = field(default_factory=dict)
     """The job's ``expect`` and ``usual`` when the work began, and the numbers found so far."""
-    output_scan: OutputScan | None = None
-    """The job's ``outputs`` when the work began, and the values found so far."""
+    outputs: DeclaredOutputs | None = field(default=None, name="output_scan")
+    """The job's ``outputs`` when the work began."""
     moved: str = ""
     """Why a failure handler runs on any of its hosts, instead of that of the failed run."""
     turn_at: Millis = 0
@@ -196,7 +196,7 @@ def new_attempt(
         token_hash=token_hash,
         keywords=target.result_keywords,
         number_rules=job.spec.number_rules,
-        output_scan=start_scan(job.spec.outputs),
+        outputs=declare_outputs(job.spec.outputs),
         secrets=tuple(dict.fromkeys(name for _, name in target.secret_refs())),
         started_at=now,
         start_by=now + ((target.time_limit or 0) + RESPONSE_GRACE if pickup is None else pickup),
@@ -236,7 +236,7 @@ def record_response(
     attempt = run.attempt
     if attempt.phase is Phase.ENDED:
         return run
-    call = mask_attempt(call, run.job.spec.target) if run.job else call
+    call = mask_attempt(call, run.job.spec.target, run.execution.context) if run.job else call
     status = call.http_status
     run = update_attempt(run, http_status=status, response=call.response, timings=call.timings)
     is_unanswered = status in _NO_RESPONSE or is_late_refusal(call, retry_after)
@@ -364,8 +364,6 @@ def _ended_attempt(attempt: DeferredAttempt, result: WorkerResult, now: Millis) 
         details.setdefault("warning", attempt.moved)
     if attempt.drained:
         details.setdefault("warning", f"this run {describe_drained(attempt.drained)}")
-    if attempt.output_scan and (outputs := keep_usable(attempt.output_scan.found)):
-        details.setdefault(OUTPUTS, outputs)  # Its worker was lost, or is still running.
     return Attempt(
         number=attempt.number,
         started_at=attempt.started_at,
@@ -390,7 +388,7 @@ def _record_late_result(run: DeferredRun, result: WorkerResult, now: Millis) -> 
         return run
     attempts = list(execution.attempts)
     ended = attempts[number - 1]
-    if result.error_kind in {None, ErrorKind.EXPECT} and execution.state is State.PENDING:
+    if result.error_kind in {None, *FAILED_CHECKS} and execution.state is State.PENDING:
         state = State.SUCCEEDED if result.error_kind is None else State.FAILED
         attempts[number - 1] = _ended_attempt(run.attempt, result, now)
         after = close_execution(execution, state, None, now, attempts=tuple(attempts))

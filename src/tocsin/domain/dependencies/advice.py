@@ -9,6 +9,7 @@ from tocsin.domain.dependencies.parent_order import Parents, find_better_order
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.runners.model import Runner
+from tocsin.domain.runners.output_files import format_redirection, list_printed_outputs
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.wording.parents import describe_order
 
@@ -24,6 +25,11 @@ def advise(
     spec: JobSpec, parents: Parents, handler: Job | None, runners: Sequence[Runner], now: Millis
 ) -> Iterator[str]:
     """Yield the warnings about a job, given the relatives that the caller can see."""
+    for name in list_printed_outputs(spec):
+        yield (
+            f"its script seems to print the output {name}, but the log is not read; write "
+            f"`{format_redirection(name)}`"
+        )
     if order := find_better_order(spec, parents, now):
         yield describe_order(order)
     jobs = [parent for parent in parents if isinstance(parent, Job)]

@@ -51,6 +51,8 @@ class _Offers(NamedTuple):
     """By name, why the value that a parent would offer cannot be read."""
     earlier: Sequence[RunContext] = ()
     """The contexts of the earlier runs of its own period, newest first."""
+    sources: Mapping[str, str] = {}
+    """By the name of a value, the id of a parent's run that has given it."""
 
 
 class _Unusable(Exception):
@@ -115,6 +117,7 @@ def _read_parents(reader: PeriodReader, run: Execution, job: Job) -> _Offers:
     kept = {offer.parent_id: offer for context in earlier[::-1] for offer in context.offers}
     made: list[Offer] = []
     unknown: dict[str, str] = {}
+    sources: dict[str, str] = {}
     for need, link, _, needed, _ in check_needs_of_date(reader, job, period):
         if not isinstance(parent := link.subject, Job):
             continue
@@ -130,10 +133,12 @@ def _read_parents(reader: PeriodReader, run: Execution, job: Job) -> _Offers:
                 runners, labels = earlier_offer.runners, offer.labels or earlier_offer.labels
                 offer = replace(offer, runners=offer.runners + runners, labels=labels)
         made.append(replace(offer, parent_id=parent.id))
+        if found and found.decided_by and not found.mark:
+            sources |= dict.fromkeys(offer.values, found.decided_by.id)
         if not is_done:
             why = "its parent's run has expired" if is_expired else "its parent has not done it"
             unknown |= dict.fromkeys(list_offered_names(parent.spec), why)
-    return _Offers(made, unknown, earlier)
+    return _Offers(made, unknown, earlier, sources)
 
 
 def _look_behind(
@@ -193,7 +198,7 @@ def _read_offer(
         outputs = period.mark.outputs if period.mark else {}
     hosts = [] if run is None or is_on_all_runners(child) else find_host(run)
     offer = build_offer(parent.spec, run, outputs, hosts, to=child)
-    return offer if is_done else replace(offer, values={}), is_done
+    return offer if is_done else replace(offer, values={}, empty_outputs=()), is_done
 
 
 def _take(name: str, declared: Parameter, offers: _Offers) -> str | None:
@@ -202,7 +207,8 @@ def _take(name: str, declared: Parameter, offers: _Offers) -> str | None:
     if len(values) > 1:
         raise _Unusable(f"its parents give different values for the parameter {name}")
     if values:
-        if problem := find_value_problem(value := values.pop(), declared):
+        _require_one_line(name, value := values.pop(), declared, offers)
+        if problem := find_value_problem(value, declared):
             raise _Unusable(f"the inherited value of the parameter {name} {problem.message}")
         return value
     if why := offers.unknown.get(name):
@@ -210,6 +216,17 @@ def _take(name: str, declared: Parameter, offers: _Offers) -> str | None:
     if declared.default is None:
         raise _Unusable(f"the parameter {name} has no value, because the run before it gave none")
     return None
+
+
+def _require_one_line(name: str, value: str, declared: Parameter, offers: _Offers) -> None:
+    start = f"the parameter {name} needs one line, but the run before it gave"
+    run_id = offers.sources.get(name)
+    rerun = f", run `tocsin runs retry {run_id}`, and then retry this run" if run_id else ""
+    if "\n" in value:
+        raise _Unusable(f"{start} {value.count('\n') + 1:,}; correct that job{rerun}")
+    if declared.default != "" and any(name in offer.empty_outputs for offer in offers.made):
+        choice = 'if this job may run without a value, give the parameter `default: ""`'
+        raise _Unusable(f"{start} an empty output; {choice}, or else correct that job{rerun}")
 
 
 def _fail(run: Execution, error: str, now: Millis) -> Execution:

@@ -104,6 +104,8 @@ class Offer(Value, frozen=True, kw_only=True, omit_defaults=True):
     parent_id: str = ""
     values: dict[str, str] = field(default_factory=dict)
     """The outputs and parameters of that run, as far as the following job inherits them."""
+    empty_outputs: tuple[str, ...] = ()
+    """Those of the values that are empty because an output was, and not by somebody's choice."""
     runners: tuple[str, ...] = ()
     """The hosts on which it ran, if the following job has ``same_runner``."""
     labels: tuple[str, ...] = ()

@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 
+from msgspec.structs import replace
+
 from tocsin.domain.dependencies.model import Offer
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.run_context import NO_CONTEXT
@@ -43,9 +45,14 @@ def build_offer(
     params = resolve_values(spec.params, context.params, context.inherited)
     values = {name: params[name] for name in params if name not in spec.outputs} | dict(outputs)
     taken = {name: values[name] for name in list_inherited(to.params) if name in values}
+    # An empty output passes only a parameter with an empty default, and stays one beyond that.
+    passed = {name for name in context.inherited or () if name in spec.params}
+    sources = {*outputs, *(name for name in passed if spec.params[name].default == "")}
+    empty = tuple(name for name, value in taken.items() if not value and name in sources)
+    offer = Offer(values=taken, empty_outputs=empty)
     if runners and follows_host(to) and isinstance(spec.target, CommandTarget):
-        return Offer(values=taken, runners=tuple(runners), labels=spec.target.runner)
-    return Offer(values=taken)
+        return replace(offer, runners=tuple(runners), labels=spec.target.runner)
+    return offer
 
 
 def find_host(run: Execution) -> list[str]:

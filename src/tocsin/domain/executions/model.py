@@ -95,7 +95,9 @@ class ErrorKind(StrEnum):
     EXIT = "exit"
     KEYWORD = "keyword"
     EXPECT = "expect"
-    """The work was done, but a number broke its bound or an output is unusable. It is final."""
+    """The work was done, but a number broke its bound."""
+    OUTPUT = "output"
+    """The work was done, but one of the job's ``outputs`` is missing or unusable."""
     NOT_STARTED = "not_started"
     RUNNER_LOST = "runner_lost"
     CANCELLED = "cancelled"
@@ -114,6 +116,10 @@ class ErrorKind(StrEnum):
     def __reduce_ex__(self, protocol: object) -> tuple[object, ...]:
         """Pickle by value: a worker process could not look up an unknown kind by its name."""
         return ErrorKind.decode, (self._value_,)
+
+
+FAILED_CHECKS: Final = (ErrorKind.EXPECT, ErrorKind.OUTPUT)
+"""The kinds of an attempt that has ended normally, and that is therefore never retried."""
 
 
 class Timings(Value, frozen=True, kw_only=True, gc=False):

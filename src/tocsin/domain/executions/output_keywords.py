@@ -8,7 +8,7 @@ drops output that comes too fast, so it searches too, and its result says what i
 from msgspec.structs import replace
 
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
-from tocsin.domain.executions.declared_outputs import judge_outputs, read_members
+from tocsin.domain.executions.declared_outputs import Found, judge_outputs
 from tocsin.domain.executions.keywords import KeywordSearch
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.instant import Millis
@@ -45,30 +45,23 @@ def add_found_keywords(
     return update_attempt(run, searches={**attempt.searches, source: search})
 
 
-def check_output(
-    run: DeferredRun, result: WorkerResult, now: Millis, source: str = "", began: Millis = 0
-) -> WorkerResult:
-    """Turn a reported success into a failure if the output's keywords, numbers or values say so.
-
-    ``began`` is when the work started, if that was after the attempt's start.
-    """
-    if result.error_kind is None:
-        result = _check_keywords_and_numbers(run, result, now, source, began)
-    if (scan := run.attempt.output_scan) is None:
+def check_values(run: DeferredRun, result: WorkerResult, found: Found, cure: str) -> WorkerResult:
+    """Add the job's outputs to a result that ``check_output`` has passed or failed."""
+    if (declared := run.attempt.outputs) is None:
         return result
-    # The last line of a program that has failed may be cut off.
-    found = scan.found if result.error_kind else scan.finish()
-    hint = "print it as a line NAME=VALUE"
-    if scan.has_gap:
-        hint += " at the end, because the runner has dropped a part of the output"
-    reported = {} if source else read_members(scan.names, result.details or {})
-    judged = judge_outputs(scan.names, {**found, **reported}, result, hint)
+    judged = judge_outputs(declared.names, found, result, cure)
     return replace(result, **judged, retry=False if "error" in judged else result.retry)
 
 
-def _check_keywords_and_numbers(
-    run: DeferredRun, result: WorkerResult, now: Millis, source: str, began: Millis
+def check_output(
+    run: DeferredRun, result: WorkerResult, now: Millis, source: str = "", began: Millis = 0
 ) -> WorkerResult:
+    """Turn a reported success into a failure if the output's keywords or numbers say so.
+
+    ``began`` is when the work started, if that was after the attempt's start.
+    """
+    if result.error_kind is not None:
+        return result
     attempt = run.attempt
     search = attempt.searches.get(source, KeywordSearch())
     if attempt.keywords is not None and (error := attempt.keywords.error(search, "output")):

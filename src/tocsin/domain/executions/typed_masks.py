@@ -6,15 +6,14 @@ a guess, and a wrong guess must not change a result.
 
 from msgspec.structs import replace
 
-from tocsin.domain.executions.model import OUTPUTS, Attempt
+from tocsin.domain.executions.model import Attempt
+from tocsin.domain.executions.run_context import RunContext
+from tocsin.domain.executions.value_masks import SHORTEST, apply_mask, build_value_mask
 from tocsin.domain.secrets.credential_patterns import may_contain_credentials
 from tocsin.domain.secrets.typed_credentials import list_typed_credentials
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.http import EncodedBody, HttpTarget
-
-_SHORTEST = 8
-"""A shorter value would also match ordinary text."""
 
 _MAX_CACHED = 4_096
 
@@ -36,27 +35,16 @@ def find_typed_mask(target: Target) -> Mask:
 
 
 def _build_mask(target: Target) -> Mask:
-    return Mask([own for own in list_typed_credentials(target.to_json()) if len(own) >= _SHORTEST])
+    return Mask([own for own in list_typed_credentials(target.to_json()) if len(own) >= SHORTEST])
 
 
-def mask_attempt(attempt: Attempt, target: Target) -> Attempt:
-    """Return an attempt without a target's typed credentials, except in its outputs."""
+def mask_attempt(attempt: Attempt, target: Target, context: RunContext | None) -> Attempt:
+    """Return an attempt without its target's and its run's credentials, except in its outputs."""
     response, details = attempt.response, attempt.details
-    has_text = response is not None and (response.truncated or len(response.excerpt) >= _SHORTEST)
+    has_text = response is not None and (response.truncated or len(response.excerpt) >= SHORTEST)
     if not (has_text or attempt.error or details or attempt.steps):
         return attempt
-    if not (mask := find_typed_mask(target)).values:
-        return attempt
-    if response is not None:
-        response = replace(response, excerpt=mask(response.excerpt, truncated=response.truncated))
-    if details is not None:
-        details = {
-            key: own if key == OUTPUTS else mask.mask_json(own) for key, own in details.items()
-        }
-    return replace(
-        attempt,
-        error=attempt.error and mask(attempt.error, truncated=True),
-        response=response,
-        steps=tuple(replace(step, url=mask(step.url)) for step in attempt.steps),
-        details=details,
+    attempt = apply_mask(attempt, find_typed_mask(target))
+    return (
+        apply_mask(attempt, build_value_mask(context, attempt)) if context or details else attempt
     )

@@ -1,6 +1,6 @@
 """Which calls may have done their work, although they did not succeed."""
 
-from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason
+from tocsin.domain.executions.model import FAILED_CHECKS, Attempt, ErrorKind, Execution, Reason
 from tocsin.domain.instant import SECOND, Millis
 
 NO_RESPONSE = frozenset(
@@ -30,7 +30,7 @@ def may_have_worked(attempt: Attempt) -> bool:
 
     That is so if it has no result, or if only Tocsin's check of the response has failed it.
     """
-    return has_no_result(attempt) or attempt.error_kind in {ErrorKind.KEYWORD, ErrorKind.EXPECT}
+    return has_no_result(attempt) or attempt.error_kind in {ErrorKind.KEYWORD, *FAILED_CHECKS}
 
 
 def is_late_refusal(attempt: Attempt, retry_after: Millis | None) -> bool:
@@ -70,7 +70,7 @@ def has_no_result(attempt: Attempt) -> bool:
 
 def broke_bound(run: Execution) -> bool:
     """Whether a run has done work, and then failed because of a number or value in its output."""
-    return bool(run.attempts) and run.attempts[-1].error_kind is ErrorKind.EXPECT
+    return bool(run.attempts) and run.attempts[-1].error_kind in FAILED_CHECKS
 
 
 def was_aborted(run: Execution) -> bool:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from tocsin.domain.deferred.attempts import describe_drained
 from tocsin.domain.dependencies.graph import is_started_by_first_parent
 from tocsin.domain.errors import Conflict
+from tocsin.domain.executions.declared_outputs import format_outputs
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.executions.waiting_retries import keeps_delays, start_retry_early
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
@@ -261,7 +262,7 @@ def warn_of_missing_outputs(subject: Job | Monitor, mark: Mark) -> list[str]:
     return [
         f"this gives no value for the output {', '.join(missing)} of {subject.name}, so a job that "
         "inherits it fails unless it has a default; to give one, use "
-        f"`tocsin jobs mark {subject.name} done DATE --output {missing[0]}=VALUE`"
+        f"`tocsin jobs mark {subject.name} done DATE {format_outputs(declared)}`"
     ]
 
 

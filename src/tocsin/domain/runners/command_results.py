@@ -14,6 +14,16 @@ from tocsin.domain.value import Value
 _NAMED_FAILURES = 3
 
 
+class OutputFile(Value, frozen=True, kw_only=True):
+    """What a runner has found in the file of one of a job's outputs."""
+
+    text: str = ""
+    secret: str | None = None
+    """The name of a secret in it, because of which its text stays on the host."""
+    problem: str | None = None
+    """Why the runner could not read or send it, in words that follow the output's name."""
+
+
 class CommandResult(Value, frozen=True, kw_only=True):
     """How a command ended, as its runner reports it."""
 
@@ -38,6 +48,8 @@ class CommandResult(Value, frozen=True, kw_only=True):
     failure_keyword_index: int | None = None
     success_keyword_index: int | None = None
     """Which of the attempt's keywords the runner has found, also in output that it has dropped."""
+    outputs: Mapping[str, OutputFile] | None = None
+    """The files that the command has written; ``None`` if the runner has not looked for any."""
 
 
 def result_from_report(

@@ -14,10 +14,9 @@ from msgspec.structs import replace
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun, Phase, WorkerResult, update_attempt
 from tocsin.domain.duration import format_duration
-from tocsin.domain.executions.declared_outputs import start_scan
+from tocsin.domain.executions.declared_outputs import declare_outputs
 from tocsin.domain.executions.model import ErrorKind, Reason
 from tocsin.domain.executions.output import OutputShare
-from tocsin.domain.executions.output_keywords import check_output
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.typed_masks import find_typed_mask
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
@@ -175,7 +174,7 @@ def _begin(run: DeferredRun, target: CommandTarget, worker: str, now: Millis) ->
         deferral=target.deferral,
         keywords=target.keywords,
         number_rules=spec.number_rules if spec else None,
-        output_scan=start_scan(spec.outputs if spec else ()),
+        outputs=declare_outputs(spec.outputs if spec else ()),
         target_hash="" if target.at_once is None else rolling_runs.identify_target(target),
         work_hash=rolling_runs.identify_work(target) if target.all_runners else "",
     )
@@ -243,7 +242,6 @@ def finish(run: DeferredRun, name: str, result: WorkerResult, now: Millis) -> De
     runners = progress_by_runner(run)
     if runners[name].result is not None:
         return run
-    result = check_output(run, result, now, name, runners[name].turn_at)
     runners[name] = replace(runners[name], result=result)
     return expire_unclaimed(with_progress(run, runners, now), now)
 

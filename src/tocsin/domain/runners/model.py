@@ -24,6 +24,8 @@ OFFLINE_AFTER: Millis = 90 * SECOND
 
 OLDEST_VERSION = "0.9.0"
 """Older runners get no work. Raise it only if the protocol must, since they never upgrade alone."""
+OUTPUTS_VERSION = "0.11.0"
+"""The first version that gives commands the files for their outputs."""
 _VERSION = re.compile(r"([0-9]+)\.([0-9]+)\.")
 HOW_TO_UPGRADE = (
     "download tocsin.pyz from the Tocsin server again, and run `sudo python3 tocsin.pyz runner "
@@ -69,6 +71,11 @@ class RunnerHost(Value, frozen=True, kw_only=True):
     def is_too_old(self) -> bool:
         """Whether its version is before ``OLDEST_VERSION``. An unreadable one is not."""
         return () < _read_release(self.version) < _read_release(OLDEST_VERSION)
+
+    @property
+    def reads_outputs(self) -> bool:
+        """Whether its version is ``OUTPUTS_VERSION`` or later, or unreadable."""
+        return not () < _read_release(self.version) < _read_release(OUTPUTS_VERSION)
 
 
 class Rival(Value, frozen=True, kw_only=True):

@@ -2,7 +2,7 @@
 
 import re
 import threading
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import cache
 from string import hexdigits
 from typing import Any
@@ -80,9 +80,13 @@ _cache = _FormCache()
 class Mask:
     """Masks secrets in text, including their common encodings."""
 
-    def __init__(self, values: Collection[str]) -> None:
-        """Creating a mask is cheap."""
+    def __init__(
+        self, values: Collection[str], names: Mapping[str, str] | None = None, *, shown: str = MASK
+    ) -> None:
+        """Creating a mask is cheap. ``names`` has the names of stored secrets, by value."""
         self.values = values
+        self.names = names or {}
+        self._shown = shown
         self._secrets = set(values) - {""}
         self._size = sum(map(len, self._secrets))
         self._has_spaces = any(" " in value for value in self._secrets)
@@ -130,7 +134,7 @@ class Mask:
             copied = 0
             for start, stop in spans:
                 if start >= copied:
-                    parts += text[copied:start], MASK
+                    parts += text[copied:start], self._shown
                 copied = max(copied, stop)
             masked = "".join(parts) + text[copied:]
         if truncated:
@@ -138,8 +142,15 @@ class Mask:
             if not any(start in end for starts, end in ends for start in starts):
                 return masked
             if (size := self._partial_length(secrets, masked)) >= _MIN_PREFIX:
-                return masked[:-size] + MASK
+                return masked[:-size] + self._shown
         return masked
+
+    def name_secret(self, text: str) -> str | None:
+        """Return the name of a secret in a text, which may be empty; ``None`` if it has none."""
+        for value in sorted(self._secrets, key=lambda value: self.names.get(value) or "~"):
+            if any(self._find_secrets([_cache.get(value)], text)):
+                return self.names.get(value, "")
+        return None
 
     def mask_json(self, value: Any) -> Any:
         """Mask secrets and replace lone surrogates in the strings of a JSON value."""

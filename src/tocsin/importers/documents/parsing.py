@@ -23,12 +23,17 @@ _BEGINS_AS_JSON = re.compile(r'[\s{[]*"')
 _SPACE = re.compile(r"\s*")
 
 
-def parse_text(text: str, warn: Callable[[ParseError], None]) -> list[Any]:
-    """Parse JSON or YAML into documents; raises ``ParseErrors`` for invalid text."""
+def parse_text(
+    text: str, warn: Callable[[ParseError], None], *, as_text: bool = False
+) -> list[Any]:
+    """Parse JSON or YAML into documents; raises ``ParseErrors`` for invalid text.
+
+    With ``as_text``, numbers and YAML's booleans stay as they are written.
+    """
     json_error: ParseError | None = None
     if text.lstrip().startswith(("{", "[", "//", "/*")):
         try:
-            return list(_iter_json_values(text))
+            return list(_iter_json_values(text, str if as_text else None))
         except ParseError as problem:
             json_error = problem
         except RecursionError:
@@ -36,7 +41,7 @@ def parse_text(text: str, warn: Callable[[ParseError], None]) -> list[Any]:
         if isinstance(json_error, _UnrecoverableJsonError) or len(text) > MAX_YAML_FALLBACK:
             raise ParseErrors([json_error or ParseError("it is nested too deep", 1, 1)])
     try:
-        return list(yaml_documents(text, warn))
+        return list(yaml_documents(text, warn, as_text=as_text))
     except ParseErrors as problems:
         found = list(problems.found)
     except yaml.YAMLError as error:
@@ -51,9 +56,11 @@ class _UnrecoverableJsonError(ParseError):
     """A JSON syntax error after which there is no point in trying to parse the text as YAML."""
 
 
-def _iter_json_values(text: str) -> Iterator[Any]:
+def _iter_json_values(text: str, number: type[str] | None) -> Iterator[Any]:
     """Yield each JSON value of a text that holds several in a row, such as JSON Lines."""
-    decoder = json.JSONDecoder(object_pairs_hook=reject_repeated_keys)
+    decoder = json.JSONDecoder(
+        object_pairs_hook=reject_repeated_keys, parse_int=number, parse_float=number
+    )
     at = _skip_space(text, 0)
     while at < len(text):
         try:

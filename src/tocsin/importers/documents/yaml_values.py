@@ -71,14 +71,16 @@ class ParseErrors(Exception):
         self.found = found
 
 
-def yaml_documents(text: str, warn: Callable[[ParseError], None]) -> Iterator[Any]:
-    """Yield the value of each non-empty YAML document.
+def yaml_documents(
+    text: str, warn: Callable[[ParseError], None], *, as_text: bool = False
+) -> Iterator[Any]:
+    """Yield the value of each non-empty YAML document; ``as_text`` leaves numbers and booleans.
 
     ``warn`` is called for numbers such as ``007`` that may be meant as strings. Raises
     ``ParseErrors`` for invalid values, and ``yaml.YAMLError`` for invalid syntax.
     """
     parser = getattr(yaml, "CSafeLoader", yaml.SafeLoader)(text)
-    builder = _DocumentBuilder(parser, warn)
+    builder = _DocumentBuilder(parser, warn, as_text=as_text)
     try:
         parser.get_event()
         while isinstance(parser.get_event(), yaml.DocumentStartEvent):
@@ -93,7 +95,8 @@ def yaml_documents(text: str, warn: Callable[[ParseError], None]) -> Iterator[An
 class _DocumentBuilder:
     """Builds Python values from YAML parser events, and limits how much aliases may expand."""
 
-    def __init__(self, parser: Any, warn: Callable[[ParseError], None]) -> None:
+    def __init__(self, parser: Any, warn: Callable[[ParseError], None], *, as_text: bool) -> None:
+        self._as_text = as_text
         self._next = parser.get_event
         self._warn = warn
         self._path: list[str | int] = []
@@ -218,6 +221,8 @@ class _DocumentBuilder:
         text = event.value
         quoted = not event.implicit[0] and event.tag in (None, "!")
         if quoted or event.tag == "tag:yaml.org,2002:str":
+            return text
+        if self._as_text and _KEYWORDS.get(text, text) is not None:
             return text
         return (
             self._parse_number(text, event) if text[:1] in _NUMERIC else _KEYWORDS.get(text, text)

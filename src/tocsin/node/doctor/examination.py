@@ -19,13 +19,14 @@ from tocsin.node.components import check_secrets
 from tocsin.node.daily_backup import check_backups
 from tocsin.node.doctor import addresses, cluster, database, integrations
 from tocsin.node.doctor.chains import check_chains
+from tocsin.node.doctor.outputs import check_outputs
 from tocsin.node.doctor.workers import check_worker
 from tocsin.node.options import worker_limits
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.watchdog_reasons import WatchdogReasons, WatchdogStore
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import ComponentStore
+from tocsin.store.port import ComponentStore, RunnerReader
 from tocsin.store.port.access import AccessStore
 from tocsin.store.port.dependencies import DependencyStore
 from tocsin.store.port.replication import Membership
@@ -53,6 +54,7 @@ _HEADINGS = (
     "integrations",
     "components",
     "chains",
+    "outputs",
 )
 _INTEGRATION_KINDS = frozenset(
     kind.name
@@ -66,7 +68,9 @@ _INTEGRATION_KINDS = frozenset(
 _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 
 
-class _Store(AccessStore, CheckStore, WatchdogStore, ComponentStore, DependencyStore, Protocol): ...
+class _Store(
+    AccessStore, CheckStore, WatchdogStore, ComponentStore, DependencyStore, RunnerReader, Protocol
+): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -99,6 +103,7 @@ class Examination:
             ("channels", self._check_channels(send_test=send_test)),
             ("watchdog", self._check_watchdog()),
             ("chains", self._check_chains()),
+            ("outputs", self._check_outputs()),
             ("integrations", self._check_integrations()),
         ]
         results = await asyncio.gather(*(_complete(check) for _, check in checks))
@@ -151,6 +156,9 @@ class Examination:
 
     async def _check_chains(self) -> CheckResult:
         return _NEEDS_DATABASE if self.store is None else await check_chains(self.store, self.now())
+
+    async def _check_outputs(self) -> CheckResult:
+        return _NEEDS_DATABASE if self.store is None else await check_outputs(self.store)
 
     async def _check_integrations(self) -> CheckResult:
         settings, out = self.settings, self.out

@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import json
 import traceback
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Set, ValuesView
 from copy import deepcopy
 from datetime import UTC, datetime
 from functools import partial
@@ -20,7 +20,7 @@ from tocsin.delivery.deliver import classify_status, parse_retry_after
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.signing import CannotSign, SignerCache
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
-from tocsin.domain.executions.declared_outputs import judge_outputs, read_outputs
+from tocsin.domain.executions.declared_outputs import judge_outputs, read_answer, refuse_secrets
 from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import Millis
@@ -122,9 +122,9 @@ class FunctionExecutor(Executor):
         outcome = self._check_numbers(claim, outcome, text, began)
         if not (names := claim.job.spec.outputs):
             return outcome
-        found = read_outputs(names, text.decode(errors="replace"), mask)
-        hint = "return it in a dict"
-        return dataclasses.replace(outcome, **judge_outputs(names, found, outcome, hint))
+        found = refuse_secrets(read_answer(names, text.decode(errors="replace")), mask)
+        judged = judge_outputs(names, found, outcome, "return a dict with that key")
+        return dataclasses.replace(outcome, **judged)
 
     def _check_numbers(self, claim: Claim, outcome: Outcome, text: bytes, began: Millis) -> Outcome:
         if outcome.error_kind is not None or (rules := claim.job.spec.number_rules) is None:
@@ -152,14 +152,26 @@ class FunctionExecutor(Executor):
         return ResponseExcerpt(excerpt=mask(text, truncated=truncated), truncated=truncated)
 
 
+def _simplify(value: object) -> object:
+    """Convert what JSON lacks. The ``str`` of bytes, a set or a generator is not their content."""
+    if isinstance(value, bytes):
+        return value.decode(errors="replace")
+    if isinstance(value, Mapping):
+        return dict(value)
+    if isinstance(value, Set | ValuesView):
+        return list(value)
+    return {"iterator": str(value)} if isinstance(value, Iterator | range) else str(value)
+
+
+_encode_json = partial(json.dumps, ensure_ascii=False, default=_simplify)
+
+
 def _encode_return_value(value: object) -> bytes:
     """Return what a function returned as text to search: itself, or else as JSON."""
     if value is None or isinstance(value, bytes):
         return value or b""
     try:
-        text = (
-            value if isinstance(value, str) else json.dumps(value, ensure_ascii=False, default=str)
-        )
+        text = value if isinstance(value, str) else _encode_json(value)
     except TypeError, ValueError:  # A key that JSON does not allow, or a cycle.
         text = repr(value)
     return text.encode(errors="replace")

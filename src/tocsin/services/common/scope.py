@@ -11,10 +11,13 @@ from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
 from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Forbidden
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.value_masks import build_value_mask, hide_values
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.secrets.typed_credentials import mask_target
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.base import Target
 from tocsin.domain.value import Value
 from tocsin.store.port import AuditStore
@@ -68,6 +71,15 @@ class CallerScope(Value, frozen=True, kw_only=True):
         target = job.spec.target
         masked = target.from_json(mask_target(target.to_json()))
         return replace(job, spec=replace(job.spec, target=masked))
+
+    def mask_run(self, run: Execution) -> Execution:
+        """Likewise, return a run without the outputs and inherited values that are credentials."""
+        return run if self.grant.allows(Action.DEFINE) else hide_values(run)
+
+    def mask_log(self, run: Execution) -> Mask:
+        """Return the mask that hides the same values in a run's log."""
+        is_hidden = not self.grant.allows(Action.DEFINE)
+        return build_value_mask(run.context, *run.attempts) if is_hidden else Mask(())
 
     def as_shown(self, view: JobView) -> JobView:
         """Apply ``mask`` to a view."""

@@ -1,5 +1,6 @@
 """Schema validation of parsed JSON, with readable errors."""
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy
 from difflib import get_close_matches
@@ -8,7 +9,7 @@ from itertools import islice
 from json import JSONDecoder
 from typing import Any, Final, get_args, get_type_hints
 
-from pydantic import ConfigDict, TypeAdapter, ValidationError
+from pydantic import BeforeValidator, ConfigDict, TypeAdapter, ValidationError
 from typing_extensions import is_typeddict
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -17,6 +18,11 @@ from tocsin.services.common.ids import is_name
 
 STRICT: Final = ConfigDict(extra="forbid", strict=True)
 """Rejects unknown fields and disables type coercion."""
+
+AS_TEXT: Final = BeforeValidator(
+    lambda value: json.dumps(value) if isinstance(value, int) else value
+)
+"""Takes a whole number or a boolean for a text. A fraction may have lost digits, as 1.10 does."""
 
 MAX_PROBLEMS = 100
 """Maximum problems per response."""

@@ -1,14 +1,16 @@
 """Handle reports on deferred attempts, whose work continues after the target has responded."""
 
 import hmac
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from typing import Any
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult
 from tocsin.domain.deferred.report_token import ReportToken
 from tocsin.domain.errors import NotFound, StoreUnavailable
-from tocsin.domain.executions.output_keywords import check_output, search_output
+from tocsin.domain.executions.declared_outputs import read_members
+from tocsin.domain.executions.output_keywords import check_output, check_values, search_output
 from tocsin.domain.executions.typed_masks import find_typed_mask
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
@@ -60,15 +62,24 @@ class DeferredService:
 
         return await self.update(found.execution.id, found.attempt.number, decide)
 
-    async def finish(self, token: str, result: WorkerResult) -> DeferredRun:
-        """Store the result of a deferred attempt. Any later result is ignored."""
+    async def finish(
+        self, token: str, result: WorkerResult, written: Mapping[str, Any]
+    ) -> DeferredRun:
+        """Store the result of a deferred attempt. Any later result is ignored.
+
+        ``written`` is the result's details, with each number as the text that the worker sent.
+        """
         found, secret = await self._authorize(token)
         masker = await self.build_masker(found, secret)
         masked = await masker.mask_result(result, found.attempt.namespace)
+        names = found.attempt.outputs.names if found.attempt.outputs else ()
+        values = masker.refuse_secrets(read_members(names, written))
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = masker.flush(run)
-            return deferred.finish(run, check_output(run, masked, now), now)
+            cure = "report it as a member of the result's `details`"
+            checked = check_values(run, check_output(run, masked, now), values, cure)
+            return deferred.finish(run, checked, now)
 
         return await self.update(found.execution.id, found.attempt.number, decide)
 
@@ -102,12 +113,12 @@ class DeferredService:
             await self._vault.ensure_loaded(namespace, names)
         except SecretUnavailable:
             raise StoreUnavailable("a secret to be masked is unavailable; try again") from None
-        values = [
-            value for name in names for value in self._vault.unexpired_values(namespace, name)
-        ]
+        values = {
+            value: name for name in names for value in self._vault.unexpired_values(namespace, name)
+        }
         cipher = self._cipher
         if secret is not None and run.attempt.encrypted_tokens:
-            values += decrypt_tokens(run.attempt.encrypted_tokens, secret)
+            values |= dict.fromkeys(decrypt_tokens(run.attempt.encrypted_tokens, secret), "")
             cipher = report_cipher(secret)
         typed = find_typed_mask(run.job.spec.target).values if run.job else ()
         return ReportMasker(values, secret, cipher, Mask([*typed, *run.attempt.typed]))

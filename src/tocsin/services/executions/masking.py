@@ -3,7 +3,7 @@
 import codecs
 import hashlib
 import json
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
@@ -11,6 +11,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
+from tocsin.domain.executions.declared_outputs import Found, refuse_secrets
 from tocsin.domain.executions.output import NewOutput, OutputShare
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.pacing import run_aside
@@ -47,14 +48,15 @@ class ReportMasker:
     """Masks secrets in the output and the result of one attempt.
 
     If a chunk ends with the start of a secret, that part is stored encrypted until the next chunk.
-    The job's ``typed`` credentials are masked last, when the output has been searched for outputs.
+    The job's ``typed`` credentials are masked last, and never in the values of its ``outputs``.
     """
 
     def __init__(
-        self, secrets: Sequence[str], token: str | None, cipher: Cipher | None, typed: Mask
+        self, secrets: Mapping[str, str], token: str | None, cipher: Cipher | None, typed: Mask
     ) -> None:
+        """``secrets`` has the name of each value, which is empty unless it is a stored secret."""
         self._typed = typed
-        self._mask = Mask(secrets if token is None else [*secrets, token])
+        self._mask = Mask([*secrets, *filter(None, [token])], secrets)
         # The random token holds nothing back, or output would appear at random times.
         self._partial_secret_length = Mask([*secrets, *typed.values]).partial_secret_length
         self._cipher = cipher
@@ -100,8 +102,6 @@ class ReportMasker:
     def _add(
         self, run: DeferredRun, text: str, *, skipped: int = 0, truncated: bool = False
     ) -> DeferredRun:
-        if (scan := run.attempt.output_scan) is not None:
-            run = update_attempt(run, output_scan=scan.read(text, after_gap=bool(skipped)))
         new = NewOutput(text=self._typed(text, truncated=truncated), skipped=skipped)
         return replace(run, output=(*run.output, new))
 
@@ -109,6 +109,10 @@ class ReportMasker:
         """Mask the error and the details of a result."""
         error, details = await mask_json(self._mask, [result.error, result.details], namespace)
         return replace(result, error=error and self._typed(error), details=details)
+
+    def refuse_secrets(self, found: Found) -> Found:
+        """Make each output unusable that contains a secret."""
+        return refuse_secrets(found, self._mask)
 
     def _encrypt_buffered_output(self, run: DeferredRun, data: bytes) -> str:
         if not data or self._cipher is None:  # Without a master key there are no secrets.

@@ -9,6 +9,13 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.calls.placeholders import PARAM, PARAM_NAME
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.declared_outputs import (
+    Unusable,
+    join_lines,
+    name_variable,
+    read_member,
+    split_lines,
+)
 from tocsin.domain.jobs.parameter_patterns import pattern_problem
 from tocsin.domain.jobs.parameters import (
     ANY_TEXT,
@@ -75,8 +82,9 @@ OutputsIn: TypeAlias = Annotated[
     list[Annotated[str, Field(max_length=100)]] | None,
     Field(
         max_length=MAX_PARAMS,
-        description="The values that each success must give, as lines `NAME=VALUE` or as members "
-        "of a JSON response. Other jobs take them with `inherit`.",
+        description="The values that each success must give: a command in the file "
+        "`$TOCSIN_OUTPUT_NAME`, and other targets as members of a JSON object. Other jobs take "
+        "them with `inherit`.",
         examples=[["file"]],
     ),
 ]
@@ -140,10 +148,14 @@ def read_output_names(
     for index, name in enumerate(names or ()):
         if not PARAM_NAME.fullmatch(name):
             add_problem(problems, f"outputs.{index}", _NAME_RULE, "pattern")
+    unique = tuple(dict.fromkeys(names or ()))
+    if isinstance(target, CommandTarget) and len({*map(name_variable, unique)}) < len(unique):
+        message = "must differ in more than letter case, because each becomes a variable's name"
+        add_problem(problems, "outputs", message, "conflict")
     if names and isinstance(target, CommandTarget) and target.all_runners:
         message = "cannot be used with all_runners, because each host would give its own values"
         add_problem(problems, "outputs", message, "conflict")
-    return tuple(dict.fromkeys(names or ()))
+    return unique
 
 
 def read_output_values(names: Sequence[str], given: Mapping[str, object]) -> dict[str, str]:
@@ -152,11 +164,15 @@ def read_output_values(names: Sequence[str], given: Mapping[str, object]) -> dic
     values = {}
     for name, value in given.items():
         field = f"outputs.{name[:64]}"
-        if name in names:
-            values[name] = _read_value(value, ANY_TEXT, field, problems)
-        else:
+        if name not in names:
             message = f"is not an output of this job, which has {', '.join(names) or 'none'}"
             add_problem(problems, field, message, "unknown_field")
+            continue
+        read = join_lines(split_lines(value)) if isinstance(value, str) else read_member(value)
+        if isinstance(read, Unusable):
+            add_problem(problems, field, read.problem)
+        else:
+            values[name] = read
     if problems:
         raise InvalidInput(problems)
     return values

@@ -18,6 +18,7 @@ from tocsin.domain.jobs.model import Overlap
 from tocsin.domain.runners import command_runs
 from tocsin.domain.runners.command_runs import ALL_RUNNERS, command_target
 from tocsin.domain.runners.model import Runner, RunnerHost
+from tocsin.domain.runners.output_files import leaves_to_newer_runner
 from tocsin.domain.runners.progress import progress_by_runner
 from tocsin.domain.runners.run_admission import is_worth_offering, overlap_per_runner
 from tocsin.domain.targets.base import lane_for_key
@@ -279,7 +280,11 @@ class RunnerPolls:
         # Only a runner that has half of its slots in use asks for no upcoming runs.
         if any(poll.capacity and not poll.max_upcoming for poll in self._polls[namespace].values()):
             running = await self._store.list_runs(namespace, Phase.RUNNING, limit=MAX_LISTED)
-        self._offer_runs(namespace, [*incomplete, *waiting], running)
+        registered: Sequence[Runner] = ()
+        has_old = not all(own.runner.host.reads_outputs for own in self._polls[namespace].values())
+        if has_old and any(run.job and run.job.spec.outputs for run in waiting):
+            registered = await self._store.list_runners(namespace)
+        self._offer_runs(namespace, [*incomplete, *waiting], running, registered)
         for run in incomplete:
             if command_runs.expire_unclaimed(run, self._now()) is not run:
                 attempt = run.attempt
@@ -316,12 +321,17 @@ class RunnerPolls:
                     if len(poll.upcoming) < poll.max_upcoming
                     and poll.runner.matches(target)
                     and poll.runner.allows(target)
+                    and (poll.runner.host.reads_outputs or not attempt.job.spec.outputs)
                 ]
                 for poll in self._choose_polls(ref, target, able, attempt.due_at):
                     poll.upcoming.append(ref)
 
     def _offer_runs(
-        self, namespace: str, runs: Sequence[DeferredRun], running: Sequence[DeferredRun]
+        self,
+        namespace: str,
+        runs: Sequence[DeferredRun],
+        running: Sequence[DeferredRun],
+        registered: Sequence[Runner],
     ) -> None:
         now, by_label = self._now(), _index_by_label(self._polls[namespace].values())
         self._forget_old_offers(now)
@@ -351,6 +361,7 @@ class RunnerPolls:
                     or poll.has_slot_for(job_id, in_use[poll.runner.name, job_id])
                 )
                 and is_worth_offering(run, poll.runner, others, now)
+                and not leaves_to_newer_runner(run, poll.runner, registered, now)
             ]
             for poll in self._choose_polls(ref, target, able, now):
                 poll.offers.append(ref)

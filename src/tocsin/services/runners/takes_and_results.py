@@ -15,6 +15,8 @@ from tocsin.domain.errors import Conflict, StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.executions.output_keywords import (
     add_found_keywords,
+    check_output,
+    check_values,
     search_output,
 )
 from tocsin.domain.instant import Millis
@@ -24,6 +26,7 @@ from tocsin.domain.runners.absent_runners import drop_runner, drop_waiting_runne
 from tocsin.domain.runners.command_results import CommandResult, result_from_report
 from tocsin.domain.runners.command_runs import ALL_RUNNERS, command_target
 from tocsin.domain.runners.model import Runner
+from tocsin.domain.runners.output_files import describe_cure, read_files
 from tocsin.domain.runners.progress import RunnerProgress, progress_by_runner, runner_progress
 from tocsin.domain.runners.run_admission import replace_on_runner
 from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
@@ -267,11 +270,15 @@ class CommandRunService:
         reported = result_from_report(found, share, report)
         result = await masker.mask_result(reported, runner.namespace)
         failure, success = report.failure_keyword_index, report.success_keyword_index
+        values = masker.refuse_secrets(read_files(report.outputs, reported))
+        cure = describe_cure(found, runner, report.outputs)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = add_found_keywords(run, runner.name, failure=failure, success=success)
             run = masker.flush(run)
-            return command_runs.finish(run, runner.name, result, now)
+            checked = check_output(run, result, now, runner.name, share.turn_at)
+            checked = check_values(run, checked, values, cure)
+            return command_runs.finish(run, runner.name, checked, now)
 
         run = await self._update_run(found, decide)
         if share.turn and command_runs.awaits_runner(run):

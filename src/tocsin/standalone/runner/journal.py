@@ -179,6 +179,10 @@ class Journal:
         """Return the file for a run's unsent output."""
         return self.directory / f"{entry.claim}.output"
 
+    def values_path(self, entry: Entry) -> Path:
+        """Return the file for the unsent values of a job's outputs, which would not fit a slot."""
+        return self.directory / f"{entry.claim}.values"
+
 
 def _sync_directory(path: Path) -> None:
     descriptor = os.open(path, os.O_RDONLY)

@@ -86,8 +86,8 @@ class ProcessSpec(NamedTuple):
     kill_after: float
     success_codes: tuple[int, ...] | None
     keep_background: bool
-    secrets: list[str]
-    """The values of the variables that the file marks as secret."""
+    secrets: dict[str, str]
+    """The variables that the file marks as secret."""
     pam: str | None = None
     mail_to: str | None = None
     is_unit: bool = False
@@ -187,7 +187,7 @@ class Policy:
             kill_after=_shorter_duration(command.kill_after, run.get("kill_after_ms"), KILL_AFTER),
             success_codes=command.success_codes,
             keep_background=command.keep_background,
-            secrets=[known[name] for name in secret_env if name in known],
+            secrets={name: known[name] for name in secret_env if name in known},
             pam=command.pam,
             is_unit=bool(command.unit),
             mail_to=command.mail_to,

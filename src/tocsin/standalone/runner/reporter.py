@@ -11,6 +11,7 @@ from typing import Any
 from tocsin.standalone.runner.journal import Entry
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.output import CHUNK, OutputBuffer
+from tocsin.standalone.runner.output_files import Outputs
 from tocsin.standalone.runner.server import Refused, RunnerClient, StoreUnavailable, Unavailable
 
 OUTPUT_INTERVAL = 0.5
@@ -50,9 +51,9 @@ class Reporter(threading.Thread):
         self.cancelled = False
         self.delivered = False
 
-    def finish(self, result: dict[str, Any]) -> None:
-        """Queue the result. No more output may follow."""
-        self._result = result
+    def finish(self, result: dict[str, Any], values: Outputs | None) -> None:
+        """Queue the result, with the ``values`` of its job's outputs. No more output may follow."""
+        self._result = result if values is None else {**result, "outputs": values}
         self._finished.set()
 
     def run(self) -> None:
@@ -77,14 +78,31 @@ class Reporter(threading.Thread):
                 self._send_output()
             if time.monotonic() >= self._heartbeat_due:
                 self._send_heartbeat()
-        elif self._send_output():
-            try:
-                self._server.post(self._entry, "result", **result)
-            except Refused as error:
-                log("run.result_refused", run=self._entry.run_id, reason=str(error))
-            self.delivered = True
-        else:
+        elif not (self._send_output() and self._send_result(result)):
             time.sleep(OUTPUT_INTERVAL)
+
+    def _send_result(self, result: dict[str, Any]) -> bool:
+        """Send the result; return false if it is left for another try."""
+        try:
+            self._server.post(self._entry, "result", **result)
+        except Refused as error:
+            log("run.result_refused", run=self._entry.run_id, reason=str(error))
+        except Unavailable as error:
+            if not result.get("outputs"):
+                raise
+            if self._is_hopeless(error):
+                problem = f"could not be sent, perhaps because of a proxy's limit: {error}"
+                result["outputs"] = dict.fromkeys(result["outputs"], {"problem": problem[:400]})  # noqa: RUF024
+            return False
+        self.delivered = True
+        return True
+
+    def _is_hopeless(self, error: Unavailable) -> bool:
+        """Count a failure to send a command's text; raise ``Unavailable`` if a heartbeat fails."""
+        self._send_heartbeat()
+        if not isinstance(error, StoreUnavailable):
+            self._output_failures += 1
+        return self._output_failures >= MAX_OUTPUT_FAILURES
 
     def _send_output(self) -> bool:
         """Send the output that exists now; return false if some is left for another try."""
@@ -96,10 +114,7 @@ class Reporter(threading.Thread):
                     self._handle_response(self._server.send_output(self._entry, offset, data))
                 self._output_failures = 0
             except Unavailable as error:
-                self._send_heartbeat()
-                if not isinstance(error, StoreUnavailable):
-                    self._output_failures += 1
-                if self._output_failures < MAX_OUTPUT_FAILURES:
+                if not self._is_hopeless(error):
                     return False
                 log("run.output_dropped", run=self._entry.run_id, reason=str(error))
             self._output.acknowledge(offset + len(data))

@@ -19,13 +19,11 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from tocsin.standalone.runner.policy import NotStarted, ProcessSpec, Script
+from tocsin.standalone.runner.run_folders import create_folder, list_places, open_own
 from tocsin.standalone.runner.shell_script import LINE_SIZE, replace_first_line, start_shell
 
 _INNER, _LINE, _MODULES, _PACKAGE = "script", "line", "node_modules", "package.json"
 _DOTENV = ".env"
-
-_LAST_RESORTS = ("/dev/shm", "/tmp")  # noqa: S108
-"""Every user can write here. They let a script run that is to clean up a full disk."""
 
 
 class ScriptFile(NamedTuple):
@@ -40,12 +38,11 @@ class ScriptFile(NamedTuple):
         The interpreter is started with a path, so the file system need not allow executing it.
         """
         reasons = []
-        for parent in sorted(_list_parents(state_directory), key=_has_shared_ancestor):
-            folder = parent / self.folder
+        for folder in list_places(state_directory, self.folder):
             try:
                 _fill_folder(folder, spec, script)
             except OSError as error:
-                reasons.append(f"{parent}: {error.strerror}")
+                reasons.append(f"{folder.parent}: {error.strerror}")
                 self.remove(state_directory)
                 continue
             if script.is_shell:
@@ -60,8 +57,7 @@ class ScriptFile(NamedTuple):
         What the script has written there stays, because it may be the only copy.
         """
         found: dict[str, Any] = {}
-        for parent in _list_parents(state_directory):
-            folder = parent / self.folder
+        for folder in list_places(state_directory, self.folder):
             with suppress(OSError):
                 found["failed_line"] = _empty_folder(folder, self.name)
                 folder.rmdir()
@@ -73,40 +69,8 @@ class ScriptFile(NamedTuple):
         return found
 
 
-def name_script_file(script: Script) -> ScriptFile:
-    """Choose a name for a run's folder that no other user can guess, and so create first."""
-    return ScriptFile(f"tocsin-{os.urandom(8).hex()}", script.name)
-
-
-def _list_parents(state_directory: Path) -> list[Path]:
-    """Return where a run's folder may be, in the order of preference.
-
-    A runner that is not root uses its home if other users can write above its state directory.
-    """
-    if os.geteuid() == 0:  # The job's user could not enter the state directory.
-        own = ["/var/lib/tocsin-scripts", "/run/tocsin-scripts"]
-    else:
-        home = os.path.expanduser("~")  # noqa: PTH111  # pathlib raises for a user without a name
-        own = [f"{state_directory}/scripts", f"{home}/.tocsin-scripts"]
-    return [Path(os.path.realpath(parent)) for parent in (*own, *_LAST_RESORTS)]
-
-
-def _has_shared_ancestor(folder: Path) -> bool:
-    """Whether another user could put files above a script, where Node.js looks for packages."""
-    for ancestor in (folder, *folder.parents):
-        with suppress(OSError):
-            found = ancestor.stat()
-            is_writable = found.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
-            if is_writable or found.st_uid not in {0, os.geteuid()}:
-                return True
-    return False
-
-
 def _fill_folder(folder: Path, spec: ProcessSpec, script: Script) -> None:
-    with suppress(FileExistsError):
-        folder.parent.mkdir(0o700)
-        folder.parent.chmod(0o711)
-    folder.mkdir(0o700)
+    create_folder(folder)
     (folder / _INNER).mkdir(0o700)
     if script.is_shell:
         text = replace_first_line(script, spec.directory, str(folder / _LINE))
@@ -131,17 +95,15 @@ def _empty_folder(folder: Path, name: str) -> int | None:
     line = None
     with ExitStack() as descriptors:
 
-        def open_own(path: str | Path, flags: int, within: int | None = None) -> int:
-            # The job's user owns the folder and the runner may be root, so follow no link.
-            descriptor = os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK, dir_fd=within)
-            descriptors.callback(os.close, descriptor)
+        def keep_open(path: str | Path, flags: int, within: int | None = None) -> int:
+            descriptors.callback(os.close, descriptor := open_own(path, flags, within))
             return descriptor
 
-        outer = open_own(folder, os.O_DIRECTORY)
+        outer = keep_open(folder, os.O_DIRECTORY)
         with suppress(OSError, ValueError):
-            line = int(os.read(open_own(_LINE, os.O_RDONLY, outer), LINE_SIZE))
+            line = int(os.read(keep_open(_LINE, os.O_RDONLY, outer), LINE_SIZE))
         with suppress(OSError):
-            inner = open_own(_INNER, os.O_DIRECTORY, outer)
+            inner = keep_open(_INNER, os.O_DIRECTORY, outer)
             with suppress(FileNotFoundError):
                 os.unlink(name, dir_fd=inner)
             with suppress(FileNotFoundError):

@@ -12,6 +12,12 @@ from tocsin.standalone.runner.journal import Entry, Journal, State
 from tocsin.standalone.runner.log import log
 from tocsin.standalone.runner.mail import OutputMail
 from tocsin.standalone.runner.output import Masker, OutputBuffer, OutputSearch
+from tocsin.standalone.runner.output_files import (
+    OutputFiles,
+    Outputs,
+    load_outputs,
+    save_outputs,
+)
 from tocsin.standalone.runner.policy import KILL_AFTER, Assignment, NotStarted, Policy
 from tocsin.standalone.runner.processes import (
     Launcher,
@@ -20,7 +26,8 @@ from tocsin.standalone.runner.processes import (
     send_signals,
 )
 from tocsin.standalone.runner.reporter import Reporter
-from tocsin.standalone.runner.script_file import ScriptFile, name_script_file
+from tocsin.standalone.runner.run_folders import name_folder
+from tocsin.standalone.runner.script_file import ScriptFile
 from tocsin.standalone.runner.server import Refused, RunnerClient, Unavailable
 from tocsin.standalone.runner.server_stop import REPORT_TIME, SERVER_STOP_SIGNAL
 from tocsin.standalone.runner.service import is_host_stopping
@@ -93,6 +100,8 @@ class Supervisor:
         self._reporter: Reporter | None = None
         self._tree: ProcessTree | None = None
         self._script = ScriptFile(*entry.details["script"]) if "script" in entry.details else None
+        self._files = OutputFiles(*entry.details["files"]) if "files" in entry.details else None
+        self._values: Outputs | None = None
         self._shutting_down = False
         self._stop_grace = stop_grace
         self._end_by: float | None = None
@@ -109,7 +118,7 @@ class Supervisor:
         """
         entry = self._entry
         if entry.state is State.ENDED:
-            result = entry.details
+            result, self._values = entry.details, load_outputs(self._journal.values_path(entry))
         else:
             # The start is not flushed to disk, so a claim from before a reboot proves nothing.
             unstarted = entry.state is State.CLAIMED and entry.boot_id == self._journal.boot_id
@@ -123,6 +132,8 @@ class Supervisor:
                 return
             finally:
                 noted = self._script.remove(self._journal.directory) if self._script else {}
+                if self._files:
+                    self._files.remove(self._journal.directory)
             if result.get("stopped") is None:
                 result = {**noted, **result}
             self._output.save()
@@ -168,14 +179,18 @@ class Supervisor:
             self._policy.reload()
             spec = self._policy.build_process_spec(run)
             if spec.secrets:
-                masker = Masker([*(run.get("mask") or ()), *spec.secrets])
+                masker = Masker([*(run.get("mask") or ()), *spec.secrets.values()])
             launcher = launcher or Launcher()
             details: dict[str, Any] = {"process": launcher.process, "kill_after": spec.kill_after}
             if spec.script:
-                details["script"] = self._script = name_script_file(spec.script)
+                details["script"] = self._script = ScriptFile(name_folder(), spec.script.name)
+            if run.get("outputs"):
+                details["files"] = self._files = OutputFiles(name_folder())
             self._journal.write(self._entry._replace(state=State.STARTED, details=details))
             if self._script and spec.script:
                 spec = self._script.write(spec, spec.script, self._journal.directory)
+            if self._files:
+                spec = self._files.create(spec, run, self._journal.directory)
             mail, guard = OutputMail(spec, run["job_name"]), OwnFileGuard(spec)
             search = OutputSearch(run)
 
@@ -200,6 +215,9 @@ class Supervisor:
         result = tree.wait(lambda: reporter.cancelled)
         keep(b"", final=True)
         result |= search.describe()
+        if self._files:
+            self._values = self._files.read(spec, run)
+            save_outputs(self._journal.values_path(self._entry), self._values)
         self._output.append(mail.send().encode())
         if guard.error and result["stopped"] is None:
             result["error"] = guard.error
@@ -268,7 +286,7 @@ class Supervisor:
 
     def _deliver_result(self, result: dict[str, Any]) -> None:
         reporter = self._reporter or self._start_reporter(HEARTBEAT_INTERVAL)
-        reporter.finish(result)
+        reporter.finish(result, self._values)
         while not (reporter.delivered or self._shutting_down) and reporter.is_alive():
             if self._tree and self._tree.has_writers():
                 self._tree.discard_output_until(lambda: reporter.delivered or self._shutting_down)
@@ -278,6 +296,8 @@ class Supervisor:
         if reporter.delivered:
             self._output.remove_spool()
             self._save_state(State.REPORTED, result)
+            with suppress(OSError):
+                self._journal.values_path(self._entry).unlink()
         self._journal.unlock(self._entry.slot)
 
     def _start_reporter(self, heartbeat_interval: float) -> Reporter:

@@ -98,6 +98,9 @@ class DependencyStore(ChildReader, Protocol):
     async def list_jobs_with_several_parents(self, limit: int) -> Sequence[tuple[Job, Parents]]:
         """List such jobs of all namespaces, oldest first, each with its parents."""
 
+    async def list_jobs_with_outputs(self, limit: int) -> Sequence[Job]:
+        """List the active and paused jobs of all namespaces that declare outputs, oldest first."""
+
     async def check_dependencies(self, *, now: Millis) -> bool:
         """Handle a batch of due waits, and of children that an edit has yet to reach.
 

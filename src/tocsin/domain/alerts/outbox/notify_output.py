@@ -6,6 +6,7 @@ from typing import Final
 from tocsin.domain.alerts.notification import RunOutput
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.terminal_output import plain_text
+from tocsin.domain.executions.value_masks import describe_attempt
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import cut_masked
 
@@ -23,7 +24,7 @@ def build_run_output(execution: Execution, target: Target, output: str) -> RunOu
 
     ``output`` is all that the attempt's worker wrote, if it has one.
     """
-    described = target.describe(execution.attempts[-1], output)
+    described = describe_attempt(target, execution, execution.attempts[-1], output)
     text = plain_text(described.all_output or described.output).strip("\n")
     if not text.strip():
         return None

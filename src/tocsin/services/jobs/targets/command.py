@@ -14,6 +14,7 @@ from tocsin.domain.runners.model import COMMAND_NAME, LABEL, LABEL_RULE, MAX_LAB
 from tocsin.domain.targets.command import HEARTBEAT_TIMEOUT, START_TIMEOUT, CommandTarget
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.schemas import Duration
+from tocsin.services.common.validation import AS_TEXT
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, TargetSchema, target_problem
 from tocsin.services.jobs.targets.http_schema import TIMEOUT_DESCRIPTION, KeywordsIn, KeywordsOut
 from tocsin.standalone.runner.shebang import read_shebang
@@ -29,7 +30,7 @@ _NAME = "|".join(
 )
 _PLACEHOLDER = re.compile(rf"\{{\{{\s*({_NAME})\s*\}}\}}")
 
-_Value = Annotated[str, Field(max_length=8_192)]
+_Value = Annotated[str, Field(max_length=8_192), AS_TEXT]
 
 
 class _RequestFields(KeywordsIn, total=False):

@@ -6,7 +6,7 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.services.common.schemas import Duration, KeywordList
-from tocsin.services.common.validation import STRICT
+from tocsin.services.common.validation import AS_TEXT, STRICT
 
 MAX_BODY: Final = 262_144
 """Bytes of a target's body, or of the body of a manual run: 256 KiB."""
@@ -98,7 +98,7 @@ class MessageIn(TypedDict, total=False):
     """The fields that HTTP requests share with all queue messages."""
 
     headers: Annotated[
-        dict[str, Annotated[str, Field(max_length=8_192)]] | None,
+        dict[str, Annotated[str, Field(max_length=8_192), AS_TEXT]] | None,
         Field(
             max_length=50,
             description="Names that Tocsin sets itself (Host, Content-Length, webhook-*, ...) "

@@ -13,7 +13,7 @@ from tocsin.domain.dependencies.parent_order import Parents
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.store.port.dependencies import (
     DependencyChanges,
@@ -24,6 +24,7 @@ from tocsin.store.sql.backfills.rows import wake_backfills
 from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
 from tocsin.store.sql.changes.large_writes import SqlLargeWrites
 from tocsin.store.sql.common.base import read_method, read_transaction
+from tocsin.store.sql.common.json_fields import json_has_field
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies import wakeups
 from tocsin.store.sql.dependencies.followers import (
@@ -52,6 +53,7 @@ from tocsin.store.sql.dependencies.work import (
 )
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.jobs.views import last_planned_fire, load_job_views
 from tocsin.store.sql.results.parent_waits import (
     WAITS_PER_TRANSACTION,
@@ -106,12 +108,21 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         second = select(job_parents.c.job_id).where(job_parents.c.position == 1)
         ids = conn.scalars(second.order_by(job_parents.c.job_id).limit(limit)).all()
         links = ParentLinks(conn, self._cache)
-        jobs, parents = links.load_jobs(ids), links.load(ids)
+        found, parents = links.load_jobs(ids), links.load(ids)
         return [
-            (jobs[key], [parent.subject for parent in parents[key]])
+            (found[key], [parent.subject for parent in parents[key]])
             for key in ids
-            if key in jobs and len(parents.get(key, ())) == len(jobs[key].spec.after)
+            if key in found and len(parents.get(key, ())) == len(found[key].spec.after)
         ]
+
+    @override
+    @read_transaction
+    def list_jobs_with_outputs(self, conn: Connection, limit: int) -> Sequence[Job]:
+        is_current = jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.PAUSED.value])
+        query = select(jobs.c.id).where(is_current, json_has_field(jobs.c.spec, "outputs"))
+        ids = conn.scalars(query.order_by(jobs.c.id).limit(limit)).all()
+        found = ParentLinks(conn, self._cache).load_jobs(ids)
+        return [found[key] for key in ids if key in found]
 
     list_waiting_children = read_method(list_waiting_children)
 

@@ -10,6 +10,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.deferred.attempts import Phase, attempt_so_far
 from tocsin.domain.executions.model import Attempt, Execution, State
 from tocsin.domain.executions.terminal_output import plain_text
+from tocsin.domain.executions.value_masks import describe_attempt
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget
@@ -67,7 +68,7 @@ class AttemptDescriber:
             mostly_redrawn = 2 * len(plain_text(output)) < len(output)
             if mostly_redrawn or target.interleaves_output:
                 output = read_output_end(self._conn, execution.id, attempt.number, None)
-        described = target.describe(attempt, output)
+        described = describe_attempt(target, execution, attempt, output)
         current = self._open.get(execution.id)
         if current and current.number == attempt.number and current.phase is Phase.WAITING:
             return replace(described, waiting_for=current.deferral.waits_for)

@@ -21,7 +21,14 @@ from sqlalchemy import (
     union_all,
 )
 
-from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import (
+    FAILED_CHECKS,
+    ErrorKind,
+    Execution,
+    Reason,
+    State,
+    TriggerKind,
+)
 from tocsin.domain.executions.run_context import context_from_text, context_to_text
 from tocsin.domain.executions.unknown_outcomes import ABORTS, GATEWAY_ERRORS, NO_RESPONSE
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
@@ -88,7 +95,7 @@ _WINDOWS = (
     _RERUNS_IN_RANGE.where(*_MAY_HAVE_WINDOW).order_by(_run.original_fire_time).limit(_LIMIT),
 )
 _COVERING = [query.where(or_(_SUCCEEDED, text(LIVE))) for query in _WINDOWS]
-_BROKE_BOUND = _run.error_kind == ErrorKind.EXPECT.value
+_BROKE_BOUND = _run.error_kind.in_([kind.value for kind in FAILED_CHECKS])
 HAS_NO_RESPONSE = or_(
     _BROKE_BOUND,
     _run.error_kind.in_(sorted(kind.value for kind in NO_RESPONSE))
