@@ -56,7 +56,9 @@ def check_response_outputs(
     if outcome.status == ACCEPTED and target.deferral is not None:
         return attempt
     found: Found = {}
-    cure = "return a JSON object with that member, or only lines of NAME=VALUE"
+    cure = (
+        "return a JSON object with that member, which is [] for none, or only lines of NAME=VALUE"
+    )
     if is_compressed(outcome.excerpt):
         cure = "the response is compressed"
     elif outcome.truncated:

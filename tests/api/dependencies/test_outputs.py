@@ -27,6 +27,7 @@ def takes(**fields):
         pytest.param(takes(), [], id="without a default, the child fails"),
         pytest.param(takes(default="all"), [], id="it never takes another default"),
         pytest.param(takes(default=""), [""], id="an empty default lets it pass"),
+        pytest.param(takes(default="", pattern="/.+"), [""], id="also beside a pattern"),
     ],
 )
 async def test_an_empty_output(fleet, params, expected):
@@ -84,6 +85,26 @@ async def test_a_mark_saves_the_night_of_a_script_that_prints_its_value(fleet):
     await fleet.post("jobs/dump/marks", mark, 200)
     await fleet.settle()
     assert (fleet.got("upload"), await fleet.undone()) == (["/x"], [])
+
+
+@pytest.mark.parametrize(("declared", "starts"), [({}, False), ({"failed_outcome": {}}, True)])
+async def test_no_handler_undoes_work_that_only_lacks_its_output(fleet, declared, starts):
+    await fleet.add("clean", ON_DEMAND, params=takes(default="none") | declared)
+    await fleet.add("dump", NIGHTLY, outputs=["file"], on_failure="clean")
+    fleet.scripts["dump"] = lambda _: ""
+    await fleet.go("12T01:00")
+    assert bool(fleet.got("clean")) is starts
+    assert (("clean", "check") in await fleet.undone()) is not starts
+
+
+@pytest.mark.parametrize(("text", "count"), [("done\nfile=a\n", 1), ("file=a\n", 0)])
+async def test_doctor_names_a_url_that_last_gave_its_output_amid_other_text(api, text, count):
+    await api.create(name="export", outputs=["file"])
+    await api.ask("POST", f"{JOBS}/export/trigger", status=202)
+    (claim,) = await api.claim()
+    response, details = ResponseExcerpt(excerpt=text, truncated=False), {"outputs": {"file": "a"}}
+    await api.record(build.succeed(claim, api.clock.now, response=response, details=details))
+    assert len((await check_outputs(api.store)).findings) == count
 
 
 async def test_an_output_that_is_added_during_a_run_is_not_asked_of_it(quick):

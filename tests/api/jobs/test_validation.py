@@ -140,7 +140,7 @@ REFUSED: list[tuple[dict[str, Any], tuple[str, str]]] = [
     # --- headers
     (target(headers={f"X-{n}": "" for n in range(51)}), ("target.headers", "too_long")),
     (target(headers=["a"]), ("target.headers", "type")),
-    (headers(X=1), ("target.headers.X", "type")),
+    (headers(X=1.5), ("target.headers.X", "type")),
     (headers(X="x" * 8_193), ("target.headers.X", "too_long")),
     (target(headers={"": "x"}), ("target.headers.", "invalid")),
     (target(headers={"A B": "x"}), ("target.headers.A B", "invalid")),
@@ -260,7 +260,7 @@ async def test_one_response_reports_both_type_and_rule_errors(api: Api) -> None:
     job = {
         "name": "Report",
         "schedule": {"cron": "0 2 * *", "timezone": "Europe/Berln"},
-        "target": {"url": "ftp://example.com", "headers": {"X-Count": 1, "Host": "x"}, "timeot": 1},
+        "target": {"url": "ftp://example.com", "headers": {"X-N": 1.5, "Host": "x"}, "timeot": 1},
         "retry": {"max_attempts": 0, "initial": "-1s", "on": [True, "5xx", "sometimes"]},
         "misfire": {"policy": "never", "grace": "8d"},
         "success": ["99", "2xx", "20x"],
@@ -272,7 +272,7 @@ async def test_one_response_reports_both_type_and_rule_errors(api: Api) -> None:
         "schedule.cron",
         "schedule.timezone",
         "target.url",
-        "target.headers.X-Count",
+        "target.headers.X-N",
         "target.headers.Host",
         "target.timeot",
         "retry.max_attempts",

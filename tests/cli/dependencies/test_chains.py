@@ -33,7 +33,7 @@ def client(shell):
 
 def create_chain(shell, receiver, *options, schedule=NIGHTLY):
     """The receiver echoes the body of `export`, which so returns its date."""
-    export = ("--url", receiver.url("/echo"), "--body-text", "file={{ fire_date }}.csv\n")
+    export = ("--url", receiver.url("/body"), "--body-text", "file={{ fire_date }}.csv\n")
     shell.run("jobs", "create", "export", *schedule, *export, "--output", "file", *ONCE)
     publish = ("--url", receiver.url("/publish/{{ param.file }}"), "--inherit", "file")
     shell.run("jobs", "create", "publish", "--after", "export", *publish, *options)

@@ -30,7 +30,7 @@ ARRIVES = {
     "the form for both versions": ('echo v=x; echo x >"${TOCSIN_OUTPUT_V:-/dev/null}"', "x"),
 }  # fmt: skip
 FAILS_PARENT = {
-    "an old script": ("echo v=x", 'write it with `echo "$v" > "$TOCSIN_OUTPUT_V"`'),
+    "an old script": ("echo v=x", 'as in `echo "${v?}" > "$TOCSIN_OUTPUT_V"`'),
     "its own name in the file": (f"echo v=x >{OUT}", "begins with its own name and = in line 1"),
     "Latin-1": (f"printf 'a\\ncaf\\351\\n' >{OUT}", "is not UTF-8 in line 2"),
     "-print0": (f"find /usr -maxdepth 1 -print0 >{OUT}", "without -print0"),

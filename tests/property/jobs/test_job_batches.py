@@ -96,7 +96,9 @@ targets = st.one_of(
         optional={
             "body": bodies,
             "method": st.sampled_from([None, "post", "GET", "CONNECT", "a b"]),
-            "headers": st.sampled_from([None, {}, {"X-A": "b"}, {"Host": "a"}, {"X-A": 1}]),
+            "headers": st.sampled_from(
+                [None, {}, {"X-A": "b"}, {"Host": "a"}, {"X-A": 1}, {"X-A": 1.5}]
+            ),
             "timeout": st.sampled_from([None, "30s", 30, 30.0, True, "1d", "2d"]),
             "redirects": st.sampled_from([None, 0, 1, True, 1.0, 11]),
             "body_text": st.sampled_from([None, "x", ""]),

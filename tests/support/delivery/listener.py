@@ -54,6 +54,7 @@ def listening() -> Iterator[Listener]:
                 self.send_response(202 if parts.path == "/accept" else 200)
                 head = f"{self.command} {self.path}\n{self.headers}"
                 answer = head.encode() + body if parts.path in {"/echo", "/accept"} else b"ok"
+                answer = body if parts.path == "/body" else answer
             self.send_header("Content-Length", str(len(answer)))
             self.end_headers()
             self.wfile.write(answer)

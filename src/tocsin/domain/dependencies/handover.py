@@ -208,7 +208,7 @@ def _take(name: str, declared: Parameter, offers: _Offers) -> str | None:
         raise _Unusable(f"its parents give different values for the parameter {name}")
     if values:
         _require_one_line(name, value := values.pop(), declared, offers)
-        if problem := find_value_problem(value, declared):
+        if value != declared.default and (problem := find_value_problem(value, declared)):
             raise _Unusable(f"the inherited value of the parameter {name} {problem.message}")
         return value
     if why := offers.unknown.get(name):
@@ -225,8 +225,8 @@ def _require_one_line(name: str, value: str, declared: Parameter, offers: _Offer
     if "\n" in value:
         raise _Unusable(f"{start} {value.count('\n') + 1:,}; correct that job{rerun}")
     if declared.default != "" and any(name in offer.empty_outputs for offer in offers.made):
-        choice = 'if this job may run without a value, give the parameter `default: ""`'
-        raise _Unusable(f"{start} an empty output; {choice}, or else correct that job{rerun}")
+        choice = 'If this job may run without a value, give the parameter `default: ""`'
+        raise _Unusable(f"{start} an empty output; correct that job{rerun}. {choice}")
 
 
 def _fail(run: Execution, error: str, now: Millis) -> Execution:

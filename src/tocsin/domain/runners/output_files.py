@@ -37,8 +37,8 @@ def read_files(files: Mapping[str, OutputFile] | None, result: WorkerResult) -> 
 
 
 def format_redirection(name: str) -> str:
-    """Return the line with which a shell script gives an output."""
-    return f'echo "${name}" > "${name_variable(name)}"'
+    """Return the line with which a shell script gives an output. It fails if no variable has it."""
+    return f'echo "${{{name}?}}" > "${name_variable(name)}"'
 
 
 def describe_cure(run: DeferredRun, runner: Runner, files: Mapping[str, OutputFile] | None) -> str:
@@ -46,7 +46,7 @@ def describe_cure(run: DeferredRun, runner: Runner, files: Mapping[str, OutputFi
     names = run.attempt.outputs.names if run.attempt.outputs else ()
     if not (missing := [name for name in names if name not in (files or ())]):
         return ""
-    cure = f"write it with `{format_redirection(missing[0])}`"
+    cure = f"write its file, even if that stays empty, as in `{format_redirection(missing[0])}`"
     if not runner.host.reads_outputs:
         cure = f"upgrade the runner {runner.name} to {OUTPUTS_VERSION} or newer, and {cure}"
     elif files is None:

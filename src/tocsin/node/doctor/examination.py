@@ -26,7 +26,7 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.watchdog_reasons import WatchdogReasons, WatchdogStore
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import ComponentStore, RunnerReader
+from tocsin.store.port import ComponentStore, ExecutionStore, RunnerReader
 from tocsin.store.port.access import AccessStore
 from tocsin.store.port.dependencies import DependencyStore
 from tocsin.store.port.replication import Membership
@@ -69,7 +69,14 @@ _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 
 
 class _Store(
-    AccessStore, CheckStore, WatchdogStore, ComponentStore, DependencyStore, RunnerReader, Protocol
+    AccessStore,
+    CheckStore,
+    WatchdogStore,
+    ComponentStore,
+    DependencyStore,
+    ExecutionStore,
+    RunnerReader,
+    Protocol,
 ): ...
 
 

@@ -111,9 +111,10 @@ def read_parameters(
             pattern = None
         choices = _read_choices(declared, field, problems)
         if default is not None:
-            default = _read_value(
-                default, Parameter(pattern=pattern, choices=choices), f"{field}.default", problems
-            )
+            # An empty default says that an empty output may pass, whatever other values look like.
+            allows_none = default == "" and declared.get("inherit")
+            rules = ANY_TEXT if allows_none else Parameter(pattern=pattern, choices=choices)
+            default = _read_value(default, rules, f"{field}.default", problems)
         elif unattended and not (has_parents and declared.get("inherit")):
             message = "is required, because the job also runs without a trigger"
             add_problem(problems, f"{field}.default", message, "required")

@@ -11,7 +11,7 @@ from tocsin.domain.dependencies.failure_handlers import (
     plan_handler_run,
 )
 from tocsin.domain.dependencies.waits import is_handler_trigger
-from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.executions.run_context import (
     NO_CONTEXT,
     RunContext,
@@ -82,6 +82,9 @@ def _read_last_line(describer: AttemptDescriber, failed: Execution) -> str | Non
 
 
 def _needs_check(failed: Execution, job: Job | None) -> bool:
+    """Whether a handler could undo work that is done, as in a run that only lacks an output."""
+    if failed.attempts and failed.attempts[-1].error_kind is ErrorKind.OUTPUT:
+        return True
     never_repeats = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
     return never_repeats and has_doubtful_call(failed)
 
