@@ -24,12 +24,15 @@ from tocsin.client import JobsRefused as JobsRefused
 from tocsin.client import Monitor as Monitor
 from tocsin.client import NotFound as NotFound
 from tocsin.client import Period as Period
+from tocsin.client import PeriodCounts as PeriodCounts
 from tocsin.client import PeriodGrid as PeriodGrid
+from tocsin.client import PeriodReport as PeriodReport
 from tocsin.client import Pool as Pool
 from tocsin.client import Received as Received
 from tocsin.client import Refused as Refused
 from tocsin.client import Repair as Repair
 from tocsin.client import Repeated as Repeated
+from tocsin.client import ReportRow as ReportRow
 from tocsin.client import Seen as Seen
 from tocsin.client import Skipped as Skipped
 from tocsin.client import TocsinError as TocsinError

@@ -232,7 +232,7 @@ class Past:
 
 
 @asynccontextmanager
-async def _open_store(database: Path) -> AsyncIterator[Store]:
+async def open_store(database: Path) -> AsyncIterator[Store]:
     url = f"sqlite:///{database}"
     databases.migrate(url)
     store = databases.make_store(url, prepare=True, lease_ttl=5_000)
@@ -245,7 +245,7 @@ async def _open_store(database: Path) -> AsyncIterator[Store]:
 
 async def make_past(database: Path, *, base_url: str, now: Millis) -> None:
     """Fill a new SQLite file; targets are paths below ``base_url``."""
-    async with _open_store(database) as store:
+    async with open_store(database) as store:
         await Past(store, base_url=base_url, now=now).make()
 
 
@@ -253,7 +253,7 @@ def create_in_the_past(database: Path, age: Millis, jobs: Sequence[Mapping[str, 
     """Add jobs that no node has run since they were created."""
 
     async def create() -> None:
-        async with _open_store(database) as store:
+        async with open_store(database) as store:
             for job in jobs:
                 await _job_service(store, lambda: now_ms() - age).create(job)
 

@@ -68,7 +68,7 @@ from tocsin.api.server.request_log import RequestLogMiddleware
 from tocsin.api.site import demo, demonstration, openapi_page, single_file, status_page, ui
 from tocsin.api.site.manual import routes as manual
 from tocsin.api.sources import routes as sources
-from tocsin.api.stats import job_history, timeline
+from tocsin.api.stats import job_history, period_report, timeline
 from tocsin.api.system import cluster, doctor, restores
 from tocsin.api.system import routes as system
 from tocsin.domain.compat import ROOT as COMPAT
@@ -92,6 +92,7 @@ CORS_HEADERS = (
 RESOURCES = {
     job_history: "jobs",
     timeline: "system",
+    period_report: "system",
     trial_calls: "jobs",
     conversions: "jobs",
     dependencies: "jobs",

@@ -32,8 +32,11 @@ from .models import Pool as Pool
 from .period_models import ChainProgress as ChainProgress
 from .period_models import Entry as Entry
 from .period_models import Period as Period
+from .period_models import PeriodCounts as PeriodCounts
 from .period_models import PeriodGrid as PeriodGrid
+from .period_models import PeriodReport as PeriodReport
 from .period_models import Repair as Repair
+from .period_models import ReportRow as ReportRow
 from .receive import Received as Received
 from .receive import Seen as Seen
 from .receive import verify as verify

@@ -238,3 +238,65 @@ class ChainProgress:
             warnings=warnings_of(data),
             data=dict(data),
         )
+
+
+@dataclass(frozen=True, kw_only=True)
+class PeriodCounts:
+    """Periods by their present status."""
+
+    due: int
+    done: int
+    late: int
+    """Those of ``done`` that started late, or needed a repair."""
+    not_done: int
+    check: int
+    skipped: int
+    in_progress: int
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "PeriodCounts":
+        """Build it from the API's JSON."""
+        return cls(**{own.name: data[own.name] for own in fields(cls)})
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReportRow:
+    """The periods of a job or monitor, or of the one-off jobs that share a tag."""
+
+    kind: str
+    """``job``, ``monitor`` or ``one_off_jobs``."""
+    name: str
+    counts: PeriodCounts
+    why: str | None
+    """The most frequent reason, in words."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+
+@dataclass(frozen=True, kw_only=True)
+class PeriodReport:
+    """What was due in a range, what became of it, and why."""
+
+    totals: PeriodCounts
+    at_least: bool
+    """Whether a limit has left periods uncounted."""
+    trouble: str | None
+    """What went wrong, in one clause."""
+    rows: Sequence[ReportRow]
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+    """Its ``events`` are the outages and pauses."""
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "PeriodReport":
+        """Build it from the API's JSON."""
+        rows = [
+            ReportRow(
+                kind=row["kind"],
+                name=row["name"],
+                counts=PeriodCounts.of(row),
+                why=row["why"] and row["why"]["text"],
+                data=row,
+            )
+            for row in data["items"]
+        ]
+        totals, trouble = PeriodCounts.of(data["totals"]), data["trouble"]
+        return cls(totals=totals, at_least=data["at_least"], trouble=trouble, rows=rows, data=data)

@@ -70,6 +70,7 @@ from tocsin.services.sources.inventory import MonitorLimits
 from tocsin.services.sources.service import SourceService
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.job_history import JobHistoryService
+from tocsin.services.stats.period_report import PeriodReportService
 from tocsin.services.stats.service import StatsService
 from tocsin.services.stats.timeline import TimelineService
 from tocsin.services.stats.timeline_periods import TimelinePeriodService
@@ -101,6 +102,7 @@ class Services(ResourceServices):
     stats: StatsService
     insights: JobHistoryService
     timeline: TimelineService
+    period_report: PeriodReportService
     bands: TimelinePeriodService
     cluster: ClusterService
     members: MemberService
@@ -278,6 +280,7 @@ def make_services(
         stats=StatsService(store=store, now=now, limits=limits, degraded_ratio=degraded_ratio),
         insights=JobHistoryService(store=store, now=now, retention=retention),
         timeline=TimelineService(store=store, now=now),
+        period_report=PeriodReportService(store=store, now=now),
         bands=TimelinePeriodService(store=store, now=now),
         cluster=cluster,
         members=MemberService(store=store, membership=cluster.membership, now=now),

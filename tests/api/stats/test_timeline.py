@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.harness import JOBS, Api
 from tests.api.job_runs import fire
-from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, job, new_job
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every, execution, job, new_job
 from tests.support.store.drive import add, change
 from tests.support.tables import table
 from tocsin.domain.access.permissions import Grant, Role
@@ -152,7 +152,7 @@ class TestLanes:
         assert nightly["ahead"] == [{"since": one, "until": one, "count": 1} for one in days]
 
     async def test_failures_are_shown_separately_from_a_band(self, api: Api) -> None:
-        often = job("often", at(NOW + DAY))
+        often = job("often", every(DAY))
         rows = [
             execution(
                 often,
@@ -192,7 +192,7 @@ class TestLanes:
         assert [(one["count"], one["at_least"]) for one in lane["past"]] == [(4, True)]
 
     async def test_lanes_are_sorted_by_failure_and_then_by_name(self, api: Api) -> None:
-        once = {"at": format_instant(NOW + MINUTE)}
+        once = {"every": "1m"}
         names = ("b", "a", "c", "failing")
         jobs = [
             await api.create(name=name, schedule=once, retry={"max_attempts": 1}) for name in names

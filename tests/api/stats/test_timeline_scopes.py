@@ -9,7 +9,6 @@ from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.executions.model import State
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.stats import timeline_periods
-from tocsin.services.stats.timeline_rows import TimeAxis
 
 TEAM = CallerScope(namespace="team")
 TAGGED = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"etl", "mail"})))
@@ -31,8 +30,15 @@ async def scheduled(timeline, text=None):
     return {found.name for found, _ in (await timeline.scheduled_jobs(text)).jobs}
 
 
-async def rows(timeline, since=NOW, until=NOW + HOUR, step=HOUR):
-    return (await timeline.job_rows(since, until, step, text=None, limit=10)).items
+async def lanes(api, since=NOW, until=NOW + HOUR, step=HOUR, scope=CallerScope()):  # noqa: B008
+    services = api.context.services
+    report = await services.period_report.with_scope(scope).get(since, until)
+    timeline = services.timeline.with_scope(scope)
+    return await timeline.lanes(report, since, until, step, text=None, limit=10)
+
+
+async def rows(api, *bounds):
+    return (await lanes(api, *bounds))[0].items
 
 
 async def test_jobs_are_cached_for_each_namespace_key_and_search(timeline, jobs):
@@ -42,7 +48,7 @@ async def test_jobs_are_cached_for_each_namespace_key_and_search(timeline, jobs)
     assert await scheduled(timeline, "web") == {"web"}
 
 
-async def test_monitors_have_lanes_only_for_their_namespace_and_tags(api, timeline):
+async def test_monitors_have_lanes_only_for_their_namespace_and_tags(api):
     monitors = api.context.services.monitors
     for scope, name, tag in (
         (CallerScope(), "etl", "etl"),
@@ -52,9 +58,8 @@ async def test_monitors_have_lanes_only_for_their_namespace_and_tags(api, timeli
         await monitors.with_scope(scope).create(
             {"name": name, "schedule": {"every": "1m"}, "tags": [tag]}
         )
-    axis = TimeAxis(since=NOW, until=NOW + HOUR, now=NOW, step=MINUTE)
     for scope, names in ((CallerScope(), {"etl", "web"}), (TEAM, {"foreign"}), (TAGGED, {"etl"})):
-        found = await timeline.with_scope(scope).monitor_rows(axis, text=None, limit=10)
+        _, found = await lanes(api, step=MINUTE, scope=scope)
         assert ({row.name for row in found.items}, found.total) == (names, len(names))
 
 
@@ -83,35 +88,35 @@ async def test_a_window_includes_its_start_but_not_its_end(api, timeline):
     )
     found = await timeline.timeline(since, until, HOUR)
     assert ([listed.job.name for listed in found.fires], found.ahead) == (["start"], [(since, 1)])
-    assert [row.job.name for row in await rows(timeline, since, until)] == ["start"]
+    assert [row.job.name for row in await rows(api, since, until)] == ["start"]
 
 
-async def test_no_other_state_is_drawn_as_a_success(api, timeline):
+async def test_no_other_state_is_drawn_as_a_success(api):
     await api.create(name="load", schedule=None, overlap="allow")
     await api.ask("POST", "/api/v1/jobs/load/trigger", status=202)
     await api.claim()
     for _ in range(2):
         run = (await api.ask("POST", "/api/v1/jobs/load/trigger", status=202)).json()
     await api.client.post(f"/api/v1/executions/{run['id']}/cancel")
-    (row,) = await rows(timeline)
+    (row,) = await rows(api)
     assert row.past[0].states == {State.CLAIMED: 1, State.PENDING: 1, State.CANCELLED: 1}
 
 
-async def test_a_skipped_run_is_drawn_as_skipped(api, timeline):
+async def test_a_skipped_run_is_drawn_as_skipped(api):
     await api.create(name="load")
     await api.context.services.jobs.skip("load")
     api.clock.now += 15 * MINUTE
     await api.claim()
-    (row,) = await rows(timeline)
+    (row,) = await rows(api)
     assert row.past[0].states == {State.SKIPPED: 1}
 
 
-async def test_only_a_failure_in_the_window_puts_a_row_first(api, timeline):
+async def test_only_a_failure_in_the_window_puts_a_row_first(api):
     await api.create(name="a", schedule={"every": "1m"})
     flaky = await api.create(name="b", schedule={"every": "1m"}, retry={"max_attempts": 1})
     await fire(api, flaky, "sfs")
     starts = [NOW + minute * MINUTE for minute in (1, 2, 3)]
-    first = [(await rows(timeline, start, start + MINUTE, MINUTE))[0].job.name for start in starts]
+    first = [(await rows(api, start, start + MINUTE, MINUTE))[0].job.name for start in starts]
     assert first == ["a", "b", "a"]
 
 

@@ -42,7 +42,7 @@ def test_a_monitor_that_is_down_stays_in_the_headline_after_its_incident_is_clos
     expect(page.get_by_test_id("notified")).to_contain_text("Closed by hand")
 
     page = look.open("/timeline")
-    expect(page.locator("[data-lane]")).to_have_text(["backup", "report"], use_inner_text=True)
+    expect(page.locator("[data-lane] a")).to_have_text(["backup", "report"], use_inner_text=True)
     expect(page.locator("[data-lane=backup] [data-band=down]")).to_have_count(1)
     page.locator("[data-lane=report] [data-mark=succeeded]").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("report")

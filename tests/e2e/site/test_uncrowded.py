@@ -70,17 +70,13 @@ def test_a_row_on_a_phone_shows_both_of_its_times_whole(visit, node, width):
         assert row.locator(cell).evaluate(IS_WHOLE), cell
 
 
-def test_the_timeline_keeps_a_job_that_is_down_but_has_no_run_in_view(visit, node, failed_chain):
+def test_the_timeline_names_the_one_off_job_that_failed(visit, node, failed_chain):
     node.create([daily("quiet")])
     look = visit()
-    later = rfc3339(now_ms() + 3 * 3_600_000)
-    page = look.open(f"/timeline?at={later}")
-    lanes = page.locator("[data-lane]")
-    expect(lanes).to_have_text([re.compile(PARENT)])
-    expect(page.locator(".lane-search")).to_contain_text("1 job")
-    look.open("/timeline")
-    expect(page.locator(f"[data-lane={PARENT}] [data-mark=failed]")).to_have_count(1)
-    expect(page.locator(f"[data-lane={PARENT}] [data-band=down]")).to_have_count(1)
+    page = look.open("/timeline")
+    lane = page.locator("[data-lane='one-off jobs']")
+    expect(lane).to_contain_text(f"{PARENT}, failed: HTTP 500")
+    expect(lane.locator("[data-mark=failed]")).to_have_count(1)
     look.open("/timeline?text=quiet")
     expect(page.get_by_text("Nothing that matches")).to_be_visible()
 

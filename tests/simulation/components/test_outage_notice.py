@@ -27,12 +27,10 @@ def test_skipped_runs_cause_one_message_in_their_namespace(store):
         await site.api("PUT", "/jobs/made-up", job, namespace="shop")
         await go_down(site, 4 * MINUTE + 20)
         runs = await site.api("GET", "/executions?state=skipped", namespace="shop")
-        skipped = sum(
-            run["skipped_count"] or 1 for run in runs["items"] if run["job_name"] == "poll"
-        )
+        skipped = sum(run["skipped_count"] for run in runs["items"] if run["reason"] == "misfire")
         (problem,) = await site.problems("shop")
         assert problem["kind"] == "outage_skipped_runs"
-        assert f"and skipped {skipped} runs of poll. " in problem["cause"]
+        assert f"and skipped {skipped} runs of poll, made-up. " in problem["cause"]
         for name in ("poll", "made-up"):
             await site.api("DELETE", f"/jobs/{name}", namespace="shop")
         await site.fast_forward(15 * MINUTE)

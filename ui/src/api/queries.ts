@@ -264,6 +264,17 @@ export function lanesQuery(query: LanesQuery) {
   });
 }
 
+type ReportQuery = NonNullable<operations["getPeriodReport"]["parameters"]["query"]>;
+
+export function reportQuery(query: ReportQuery) {
+  return queryOptions({
+    queryKey: [queryKeys.timeline, "report", query],
+    queryFn: ({ signal }) =>
+      unwrap(api.GET("/api/v1/timeline/report", { params: { query }, signal })),
+    refetchInterval: 60_000,
+  });
+}
+
 type BandQuery = NonNullable<operations["listBands"]["parameters"]["query"]>;
 
 /** The outages, pauses and silences to show next to the execution history. */

@@ -8,25 +8,25 @@ import { useTicking } from "./Time";
 
 const iconProps = { size: 12, stroke: 2, "aria-hidden": true } as const;
 
-const ICONS: Record<string, ReactNode> = {
+export const BAND_ICONS: Record<string, ReactNode> = {
   outage: <IconPlugConnectedX {...iconProps} />,
   pause: <IconPlayerPause {...iconProps} />,
   silence: <IconBellOff {...iconProps} />,
 };
 
 /** An outage, pause or silence, with its icon and time range. */
-export function BandLabel({ band, named = false }: { band: BandOut; named?: boolean }) {
+function BandLabel({ band }: { band: BandOut }) {
   const zone = useZone();
-  const description = useTicking(() => describeBand(band, zone, serverTime.now(), named));
+  const description = useTicking(() => describeBand(band, zone, serverTime.now()));
   return (
     <span className="band" data-band={band.kind}>
-      {ICONS[band.kind]}
+      {BAND_ICONS[band.kind]}
       <span className="cut">{description}</span>
     </span>
   );
 }
 
-const ORDER = Object.keys(ICONS);
+const ORDER = Object.keys(BAND_ICONS);
 
 /** The bands that began between the same two executions: outages, then pauses, then silences. */
 export function Bands({ bands }: { bands: readonly BandOut[] }) {

@@ -397,5 +397,6 @@ function detailsText(execution: ExecutionOut): string {
   if (latest?.cause) return [latest.cause, latest.host].filter(Boolean).join(" · ");
   if (execution.error) return execution.error;
   if (execution.error_kind) return explainError(execution.error_kind, execution.http_status).title;
+  if (execution.outage) return `started late: ${execution.outage}`;
   return [latest?.warning ?? latest?.result, latest?.host].filter(Boolean).join(" · ");
 }

@@ -8,7 +8,7 @@ const PAGES: Record<string, string> = {
   start: "usage/ui.md#first-steps",
   namespaces: "guides/teams.md",
   people: "guides/teams.md",
-  timeline: "usage/ui.md",
+  timeline: "usage/report.md",
   undone: "usage/repair.md",
   jobs: "usage/http-jobs.md",
   executions: "usage/lifecycle.md",

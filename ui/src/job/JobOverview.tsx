@@ -15,6 +15,7 @@ import { NumberCharts } from "../numbers/NumberCharts";
 import { kindOf } from "../targets";
 import { JobBackfill } from "./JobBackfill";
 import { JobCharts } from "./JobCharts";
+import { SkippingNote } from "./SkippingNote";
 import { TriggerUrl } from "./TriggerUrl";
 import { recentRunsQuery } from "./useJobProblem";
 
@@ -35,6 +36,7 @@ export function JobOverview({ job, explainedRun }: Props) {
   const last = kindOf(job.target) === "command" ? lastStarted(runs ?? []) : undefined;
   return (
     <div className="grid">
+      {runs?.some((run) => run.reason === "overlap") && <SkippingNote job={job} />}
       <Panel
         title="Recent runs"
         flush

@@ -19,8 +19,7 @@ const band = (more: Partial<BandOut>): BandOut => ({
 });
 
 it("describes each kind of band with its time range", () => {
-  const words = (more: Partial<BandOut>, named = false) =>
-    describeBand(band(more), ZONE, NOW, named);
+  const words = (more: Partial<BandOut>) => describeBand(band(more), ZONE, NOW);
   expect(words({})).toBe("Tocsin was down from 02:55 to 05:20");
   expect(words({ since: "2026-12-22T21:00:00Z", until: "2026-12-23T05:00:00Z" })).toBe(
     "Tocsin was down from Tue 22:00 to Wed 06:00",
@@ -28,12 +27,7 @@ it("describes each kind of band with its time range", () => {
   expect(words({ until: "2026-12-24T01:55:40Z" })).toBe("Tocsin was down at 02:55");
   const pause = { kind: "pause", by: "ana", job_name: "import", until: null } as const;
   expect(words(pause)).toBe("Paused by ana, since 02:55");
-  expect(words(pause, true)).toBe("import paused by ana, since 02:55");
   expect(words({ kind: "silence", name: "disks" })).toBe("Silenced, 02:55 to 05:20: disks");
-  const when = { kinds: [], names: ["import"], tags: [] };
-  expect(words({ kind: "silence", name: "disks", when }, true)).toBe(
-    "import silenced, 02:55 to 05:20: disks",
-  );
   expect(words({ kind: "silence", name: "disks", reason: "New disks" })).toBe(
     "Silenced, 02:55 to 05:20: New disks",
   );

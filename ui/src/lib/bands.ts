@@ -1,9 +1,12 @@
-import { scopeTitle } from "../alerts/scope";
 import type { BandOut } from "../api/schema";
 import { clockTime, compactTime, dateOf } from "./time";
 
 /** `Thu 02:55 to 05:20`, `since 14:03`. */
-export function formatBandTimes(band: BandOut, zone: string, now: number): string {
+export function formatBandTimes(
+  band: Pick<BandOut, "since" | "until">,
+  zone: string,
+  now: number,
+): string {
   const since = Date.parse(band.since);
   const start = compactTime(since, zone, now);
   if (band.until === null) return `since ${start}`;
@@ -13,21 +16,14 @@ export function formatBandTimes(band: BandOut, zone: string, now: number): strin
   return `${start} to ${sameDay ? clockTime(until, zone, false) : compactTime(until, zone, now)}`;
 }
 
-/**
- * Describes a band (an outage, pause or silence): `Tocsin was down from Thu 02:55 to 05:20`. With
- * `named`, the text also names the affected job or scope.
- */
-export function describeBand(band: BandOut, zone: string, now: number, named = false): string {
+/** Describes an outage, pause or silence: `Tocsin was down from Thu 02:55 to 05:20`. */
+export function describeBand(band: BandOut, zone: string, now: number): string {
   const when = formatBandTimes(band, zone, now);
   if (band.kind === "outage")
     return `Tocsin was down ${when.includes(" to ") ? "from " : ""}${when}`;
-  if (band.kind === "pause") {
-    const subject = named && band.job_name ? `${band.job_name} paused` : "Paused";
-    return `${subject}${band.by ? ` by ${band.by}` : ""}, ${when}`;
-  }
+  if (band.kind === "pause") return `Paused${band.by ? ` by ${band.by}` : ""}, ${when}`;
   const reason = band.reason || band.name;
-  const subject = named && band.when ? `${scopeTitle(band.when)} silenced` : "Silenced";
-  return `${subject}, ${when}${reason ? `: ${reason}` : ""}`;
+  return `Silenced, ${when}${reason ? `: ${reason}` : ""}`;
 }
 
 /** The bands that began at or after `older` and before `newer`. */

@@ -3,6 +3,7 @@ import type { AheadSpanOut, LanesOut, PastSpanOut } from "../api/schema";
 import {
   describeLane,
   jobLane,
+  lanesOf,
   MAX_FUTURE_MS,
   MAX_PAST_MS,
   marksOf,
@@ -10,7 +11,6 @@ import {
   POINT_WIDTH,
   stepOf,
   viewOf,
-  withDownJobs,
   wrapName,
 } from "./timeline";
 
@@ -18,7 +18,15 @@ const NOW = Date.parse("2026-11-27T12:00:30Z");
 const HOUR = 3_600_000;
 
 const at = (ms: number) => new Date(ms).toISOString();
-const NONE = { succeeded: 0, failed: 0, cancelled: 0, skipped: 0, live: 0 };
+const NONE = {
+  succeeded: 0,
+  failed: 0,
+  cancelled: 0,
+  skipped: 0,
+  live: 0,
+  late: 0,
+  started_at: null,
+};
 const span = (since: number, until: number, count: number, more: Partial<PastSpanOut> = {}) => ({
   since: at(since),
   until: at(until),
@@ -34,7 +42,7 @@ const laneOf = (past: PastSpanOut[], ahead: AheadSpanOut[] = []) =>
 
 describe("the visible time range", () => {
   it("lies on the grid of its steps, with now in it", () => {
-    for (const range of [300_000, HOUR, 6 * HOUR, 24 * HOUR, 7 * 24 * HOUR, 28 * 24 * HOUR]) {
+    for (const range of [300_000, HOUR, 6 * HOUR, 24 * HOUR, 7 * 24 * HOUR, 14 * 24 * HOUR]) {
       const view = viewOf(NOW, range, NOW);
       expect(view.since % view.step).toBe(0);
       expect(view.until % view.step).toBe(0);
@@ -53,6 +61,10 @@ describe("the visible time range", () => {
         expect(view.until).toBeGreaterThan(view.since);
       }
     }
+  });
+
+  it("covers the whole range before now", () => {
+    expect(viewOf(NOW, 24 * HOUR, NOW).since).toBeLessThanOrEqual(NOW - 24 * HOUR);
   });
 
   it("has steps of whole minutes", () => {
@@ -85,6 +97,13 @@ describe("the marks of a lane", () => {
       summary: "Upcoming",
       to: "/jobs/j1",
     });
+  });
+
+  it("lead from the due time of a late run to its start", () => {
+    const late = span(NOW, NOW, 1, { late: 1, started_at: at(NOW + 90_000) });
+    expect(marksOf(laneOf([late]), place)).toMatchObject([
+      { x: 0, startedX: 90, state: "late", summary: "Succeeded late", to: "/executions/e1" },
+    ]);
   });
 
   it("are bands with their count where there are many", () => {
@@ -157,20 +176,20 @@ describe("the name of a lane", () => {
   });
 });
 
-describe("withDownJobs", () => {
-  it("keeps the runs of a job beyond the limit, and counts only a job without runs anew", () => {
-    const lane = (id: string) => ({ job_id: id, job_name: id, past: [], ahead: [span(0, 1, 1)] });
-    const job = (id: string) => ({ id, name: id, updated_at: at(NOW) });
-    const first = { items: [lane("shown"), lane("up")], total: 3 } as unknown as LanesOut;
-    const { items, total } = withDownJobs(first, ["shown", "beyond", "idle"].map(job), [
-      lane("beyond"),
-    ]);
-    expect(items.map((item) => [item.job_id, item.ahead.length, Boolean(item.downSince)])).toEqual([
-      ["shown", 1, true],
-      ["up", 1, false],
-      ["beyond", 1, true],
-      ["idle", 0, true],
-    ]);
-    expect(total).toBe(4);
+describe("the lanes", () => {
+  it("have the order of the report, and end with those in which nothing was due", () => {
+    const job = (id: string, position?: number) => ({
+      job_id: id,
+      job_name: id,
+      report: position === undefined ? undefined : { position },
+    });
+    const found = {
+      items: [job("z", 0), job("y", 3), job("a")],
+      one_off: [{ report: { name: "one-off jobs", position: 2 } }],
+      monitors: [{ monitor_name: "m", past: [], report: { position: 1 } }],
+    } as unknown as LanesOut;
+    const lanes = lanesOf(found, [{ id: "y", updated_at: at(NOW) }]);
+    expect(lanes.map(({ name }) => name)).toEqual(["z", "m", "one-off jobs", "y", "a"]);
+    expect(lanes[3]?.down).toEqual([{ since: at(NOW), until: null }]);
   });
 });

@@ -5,6 +5,7 @@ import type {
   LanesOut,
   MonitorLaneOut,
   PastSpanOut,
+  ReportRowOut,
 } from "../api/schema";
 import { pagePath } from "./paths";
 import { capitalize, count } from "./text";
@@ -14,7 +15,10 @@ const MINUTE = 60_000;
 export const MAX_PAST_MS = 14 * DAY;
 export const MAX_FUTURE_MS = 60 * DAY;
 export const MIN_RANGE_MS = 5 * MINUTE;
-export const MAX_RANGE_MS = 28 * DAY;
+export const MAX_RANGE_MS = MAX_PAST_MS;
+export const DEFAULT_RANGE_MS = DAY;
+/** The part of its range by which a view reaches beyond its center. */
+export const AHEAD = 0.25;
 
 export interface View {
   since: number;
@@ -23,15 +27,16 @@ export interface View {
 }
 
 /**
- * The visible time range: `range` milliseconds, two thirds of them before `center`. It is aligned
- * to its step and clamped to the period that the server can return.
+ * The visible time range: `range` milliseconds before `center`, and a little after it. It is
+ * aligned to its step and clamped to the period that the server can return.
  */
 export function viewOf(center: number, range: number, now: number): View {
-  const length = Math.min(MAX_RANGE_MS, Math.max(MIN_RANGE_MS, range));
+  const before = Math.min(MAX_RANGE_MS, Math.max(MIN_RANGE_MS, range));
+  const length = before * (1 + AHEAD);
   const step = stepOf(length);
   const earliest = Math.ceil((now - MAX_PAST_MS + MINUTE) / step) * step;
   const latest = Math.floor((now + MAX_FUTURE_MS - MINUTE) / step) * step;
-  let since = Math.floor((center - (length * 2) / 3) / step) * step;
+  let since = Math.floor((center - before) / step) * step;
   since = Math.min(Math.max(since, earliest), latest - step);
   const until = Math.min(since + Math.ceil(length / step) * step, latest);
   return { since, until, step };
@@ -44,9 +49,9 @@ export function stepOf(length: number): number {
   return (found ?? 1_440) * MINUTE;
 }
 
-/** The runs of a job or a monitor. */
+/** The runs of a job, a monitor, or the one-off jobs that share a tag. */
 export interface Lane {
-  kind: "job" | "monitor";
+  kind: ReportRowOut["kind"];
   id: string;
   name: string;
   past: readonly (PastSpanOut & { unknown?: number })[];
@@ -54,58 +59,56 @@ export interface Lane {
   /** When it was down. Of a job, only the present time is known, and that has no end. */
   down: readonly { since: string; until: string | null }[];
   /** Before this time, a job's successes or a monitor's reports may have been deleted. */
-  keptSince: string | undefined;
+  keptSince?: string | undefined;
+  /** Its row of the period report, unless nothing was due. */
+  report?: ReportRowOut | undefined;
 }
 
-type JobLaneOut = LaneOut & { downSince?: string };
+type DownJob = Pick<JobOut, "id" | "health" | "updated_at">;
 
-/** The server's lanes, in which a job that is down has the time since when. */
-export interface Lanes extends LanesOut {
-  items: JobLaneOut[];
+export function jobLane(lane: LaneOut, job?: DownJob): Lane {
+  const { job_id: id, job_name: name, past, ahead, successes_since: keptSince, report } = lane;
+  const down = job ? [{ since: job.health?.since ?? job.updated_at, until: null }] : [];
+  return { kind: "job", id, name, past, ahead, down, keptSince, report };
 }
 
-export function jobLane(lane: JobLaneOut): Lane {
-  const { job_id: id, job_name: name, past, ahead, successes_since: keptSince } = lane;
-  const down = lane.downSince ? [{ since: lane.downSince, until: null }] : [];
-  return { kind: "job", id, name, past, ahead, down, keptSince };
-}
-
-/**
- * Gives each job that is down a lane, because the server lists only jobs with runs in the range.
- * `beyondLimit` has lanes that the server counted in its total, but may have left out of `lanes`.
- */
-export function withDownJobs(
-  lanes: LanesOut,
-  down: readonly Pick<JobOut, "id" | "name" | "health" | "updated_at">[],
-  beyondLimit: readonly LaneOut[],
-): Lanes {
-  const items = new Map<string, JobLaneOut>(lanes.items.map((lane) => [lane.job_id, lane]));
-  let total = lanes.total;
-  for (const job of down) {
-    const counted = items.get(job.id) ?? beyondLimit.find((lane) => lane.job_id === job.id);
-    if (!counted) total += 1;
-    const lane = counted ?? { job_id: job.id, job_name: job.name, past: [], ahead: [] };
-    items.set(job.id, { ...lane, downSince: job.health?.since ?? job.updated_at });
-  }
-  return { ...lanes, items: [...items.values()], total };
+function oneOffLane({ past, report }: LanesOut["one_off"][number]): Lane {
+  return {
+    kind: report.kind,
+    id: report.name,
+    name: report.name,
+    past,
+    ahead: [],
+    down: [],
+    report,
+  };
 }
 
 export function monitorLane(lane: MonitorLaneOut): Lane {
   const { monitor_id: id, monitor_name: name, ahead, down, reports_since: keptSince } = lane;
-  const none = { at_least: false, cancelled: 0, live: 0, execution_id: null };
-  const past = lane.past.map((span) => ({ ...span, ...none }));
-  return { kind: "monitor", id, name, past, ahead, down, keptSince };
+  const none = { at_least: false, cancelled: 0, live: 0, late: 0, started_at: null };
+  const past = lane.past.map((span) => ({ ...span, ...none, execution_id: null }));
+  return { kind: "monitor", id, name, past, ahead, down, keptSince, report: lane.report };
+}
+
+/** The page of a lane's job or monitor; for one-off jobs, the list of runs. */
+export function lanePath({ kind, id }: Lane): string {
+  return kind === "one_off_jobs" ? "/executions" : pagePath({ kind, id });
 }
 
 export function hasTrouble(lane: Lane): boolean {
-  return lane.down.length > 0 || lane.past.some((span) => span.failed > 0);
+  return lane.down.length > 0 || Boolean(lane.report?.not_done || lane.report?.listed);
 }
 
-/** The lanes of jobs and monitors together: those with trouble first, and then by name. */
-export function lanesOf({ items, monitors }: Lanes): Lane[] {
-  return [...items.map(jobLane), ...monitors.map(monitorLane)].sort(
-    (a, b) => Number(hasTrouble(b)) - Number(hasTrouble(a)) || a.name.localeCompare(b.name, "en"),
-  );
+/** All lanes in the order of the report, and then by name those in which nothing was due. */
+export function lanesOf(found: LanesOut, down: readonly DownJob[]): Lane[] {
+  const downById = new Map(down.map((job) => [job.id, job]));
+  const position = (lane: Lane) => lane.report?.position ?? Number.MAX_SAFE_INTEGER;
+  return [
+    ...found.items.map((lane) => jobLane(lane, downById.get(lane.job_id))),
+    ...found.one_off.map(oneOffLane),
+    ...found.monitors.map(monitorLane),
+  ].sort((a, b) => position(a) - position(b) || a.name.localeCompare(b.name, "en"));
 }
 
 export interface Mark {
@@ -120,6 +123,8 @@ export interface Mark {
   /** The fractions of its runs that failed and that succeeded. */
   failing: number;
   good: number;
+  /** Where a single late run started, in pixels from the left. */
+  startedX?: number | undefined;
   /** A summary for display, such as `1 failed, 59 succeeded`. */
   summary: string;
   since: number;
@@ -137,23 +142,26 @@ const STATES = [
   ["cancelled", "cancelled"],
   ["unknown", "result unknown"],
   ["live", "running or waiting"],
+  ["late", "succeeded late"],
   ["succeeded", "succeeded"],
 ] as const;
 
 /** The marks of a lane: a point for each single run, and a bar for each dense group of runs. */
 export function marksOf(lane: Lane, xAt: (at: number) => number): Mark[] {
   const past = lane.past.map((counted) => {
-    const span = { unknown: 0, ...counted };
+    const span = { unknown: 0, ...counted, succeeded: counted.succeeded - counted.late };
     const found = STATES.filter(([state]) => span[state] > 0);
     const parts = found.map(([state, word]) => `${span[state].toLocaleString("en")} ${word}`);
     const [worst] = found[0] ?? ["live"];
-    const single = span.execution_id && (span.count === 1 || span[worst] === 1);
+    const isNamed = span.count === 1 || (span[worst] === 1 && worst !== "late");
+    const single = span.execution_id && isNamed;
     return {
       ...layoutSpan(span, xAt),
       state: worst,
       atLeast: span.at_least,
       failing: span.failed / span.count,
-      good: span.succeeded / span.count,
+      good: counted.succeeded / span.count,
+      startedX: span.started_at ? xAt(Date.parse(span.started_at)) : undefined,
       summary: span.count === 1 ? capitalize(found[0]?.[1] ?? "") : parts.join(", "),
       to: single ? `/executions/${span.execution_id}` : historyRoute(lane, span, worst),
     };
@@ -165,7 +173,7 @@ export function marksOf(lane: Lane, xAt: (at: number) => number): Mark[] {
     failing: 0,
     good: 0,
     summary: span.count === 1 ? "Upcoming" : `${count(span.count, "upcoming run")}`,
-    to: pagePath(lane),
+    to: lanePath(lane),
   }));
   return [...past, ...ahead];
 }
@@ -179,9 +187,11 @@ function layoutSpan(span: AheadSpanOut, xAt: (at: number) => number) {
 
 /** The route that lists a span's executions, filtered to the worst state if any did not succeed. */
 function historyRoute(lane: Lane, span: PastSpanOut, worst: string): string {
-  if (lane.kind === "monitor") return pagePath(lane);
-  const query = new URLSearchParams({ job: lane.name, since: span.since, until: span.until });
-  if (worst !== "succeeded" && worst !== "live") query.set("state", worst);
+  if (lane.kind === "monitor") return lanePath(lane);
+  const query = new URLSearchParams(lane.kind === "job" ? { job: lane.name } : {});
+  query.set("since", span.since);
+  query.set("until", span.until);
+  if (!["succeeded", "late", "live"].includes(worst)) query.set("state", worst);
   return `/executions?${query}`;
 }
 

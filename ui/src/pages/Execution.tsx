@@ -95,6 +95,9 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
             The handler did not start: {execution.handler.reason_text}.
           </div>
         )}
+        {execution.outage && !execution.reason && (
+          <div className="note warn">It started late. {execution.outage}.</div>
+        )}
         {runner && <div className="note warn">Waiting for {runner}.</div>}
         {latest?.warning && <div className="note warn">{capitalize(latest.warning)}</div>}
         <Statistics execution={execution} />

@@ -10,6 +10,7 @@ import { uniteTags } from "../lib/permissions";
 import { useTitle } from "../lib/useTitle";
 import { AttentionList } from "../overview/AttentionList";
 import { countAll, Health } from "../overview/Health";
+import { LastDay } from "../overview/LastDay";
 import { NextRuns } from "../overview/NextRuns";
 import { NextSteps } from "../overview/NextSteps";
 import { OtherNamespaces } from "../overview/OtherNamespaces";
@@ -79,6 +80,7 @@ export default function Overview() {
         {summary && <AttentionList items={summary.items} headline={headline.title} />}
         {summary && <ShowMore list={summary} limit={limit} onChange={setLimit} />}
         {undone.data && <UndoneLink list={undone.data} counted={counted} />}
+        <LastDay />
       </section>
       {limitedRoles.length > 0 && <OwnJobs tags={uniteTags(limitedRoles)} />}
       {!headline.isAboutCluster && <ClusterProblems problems={replication?.problems} />}

@@ -3,9 +3,8 @@ import { IconChevronLeft, IconChevronRight, IconMinus, IconPlus } from "@tabler/
 import { useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
 import { bandsQuery, statsQuery, timelineQuery } from "../api/queries";
-import type { BandOut, LanesOut } from "../api/schema";
+import type { LanesOut } from "../api/schema";
 import { asDuration } from "../charts/scale";
-import { BandLabel } from "../components/Bands";
 import { ErrorNote } from "../components/ErrorNote";
 import { SearchInput } from "../components/SearchInput";
 import { Segments } from "../components/Segments";
@@ -15,23 +14,23 @@ import { NO_BANDS } from "../lib/bands";
 import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { parseDuration } from "../lib/time";
-import { MAX_RANGE_MS, MIN_RANGE_MS, viewOf } from "../lib/timeline";
+import { AHEAD, DEFAULT_RANGE_MS, MAX_RANGE_MS, MIN_RANGE_MS, viewOf } from "../lib/timeline";
 import { useTitle } from "../lib/useTitle";
 import { useUrlState } from "../lib/useUrlState";
 import { NamespaceRehearsal } from "../rehearsal/NamespaceRehearsal";
 import { Axis } from "../timeline/Axis";
-import { Footnotes } from "../timeline/Footnotes";
+import { Legend } from "../timeline/Legend";
+import { Events } from "../timeline/Report";
 import { INITIAL_LANES, MAX_LANES, useLanes } from "../timeline/useLanes";
 
-const PRESETS = ["15m", "1h", "6h", "24h", "7d", "28d"];
-const MAX_LISTED_BANDS = 8;
+const PRESETS = ["15m", "1h", "6h", "24h", "3d", "7d", "14d"];
 /** With more active jobs than this, the user has to start the 12-month simulation manually. */
 const MAX_JOBS_TO_AUTO_RUN = 500;
 
 export default function Timeline() {
   useTitle("Timeline");
   const [params, change] = useUrlState();
-  const range = clamp(parseDuration(params.get("range") ?? "1h"));
+  const range = clamp(parseDuration(params.get("range") ?? ""));
   const fixed = params.get("at") ? Date.parse(params.get("at") as string) : Number.NaN;
   const following = Number.isNaN(fixed);
   // Advance the current time in steps that are too small to appear as jumps.
@@ -71,7 +70,7 @@ export default function Timeline() {
     ArrowRight: () => pan(0.25),
     "+": () => zoom(0.5),
     "-": () => zoom(2),
-    "0": () => setView(null, 3_600_000),
+    "0": () => setView(null, DEFAULT_RANGE_MS),
   });
 
   return (
@@ -120,9 +119,10 @@ export default function Timeline() {
         <ErrorNote error={timeline.error} retry={() => void timeline.refetch()} />
       ) : (
         <div className="panel" style={{ overflow: "hidden" }}>
+          {lanes.data && <Events report={lanes.data.report} now={now} />}
           <Axis
             data={timeline.data}
-            lanes={lanes.data}
+            lanes={lanes.shown}
             bands={bands.data?.items ?? NO_BANDS}
             search={
               <>
@@ -137,10 +137,12 @@ export default function Timeline() {
             emptyText={emptyText(lanes.data, text)}
             view={view}
             now={now}
-            onSelect={(from, to) => setView(from + ((to - from) * 2) / 3, to - from)}
+            onSelect={(from, to) => {
+              const length = (to - from) / (1 + AHEAD);
+              setView(from + length, length);
+            }}
           />
-          <BandList bands={bands.data?.items ?? NO_BANDS} />
-          <Footnotes data={timeline.data} view={view} now={now} />
+          <Legend />
           {lanes.error && <ErrorNote error={lanes.error} retry={() => void lanes.refetch()} />}
         </div>
       )}
@@ -157,24 +159,6 @@ export default function Timeline() {
   );
 }
 
-/** Lists the outages, pauses and silences in the range as text, newest first. */
-function BandList({ bands }: { bands: readonly BandOut[] }) {
-  if (bands.length === 0) return null;
-  const shown = bands.toReversed().slice(0, MAX_LISTED_BANDS);
-  return (
-    <ul className="bands-above" aria-label="Outages, pauses and silences">
-      {shown.map((band) => (
-        <li key={`${band.kind}${band.since}${band.job_id}${band.name}`}>
-          <BandLabel band={band} named />
-        </li>
-      ))}
-      {bands.length > MAX_LISTED_BANDS && (
-        <li className="band">and {bands.length - MAX_LISTED_BANDS} more</li>
-      )}
-    </ul>
-  );
-}
-
 /** Shows how many jobs and monitors have a lane, and how many the server left out. */
 function LaneCount({
   lanes,
@@ -187,7 +171,7 @@ function LaneCount({
 }) {
   if (!lanes) return null;
   const { total: jobs, monitors_total: monitors, left_out: leftOut } = lanes;
-  const shown = lanes.items.length + lanes.monitors.length;
+  const shown = lanes.items.length + lanes.one_off.length + lanes.monitors.length;
   const all = [(jobs || !monitors) && count(jobs, "job"), monitors && count(monitors, "monitor")]
     .filter(Boolean)
     .join(" and ");
@@ -242,7 +226,7 @@ function ToolButton({
 }
 
 function clamp(range: number): number {
-  if (Number.isNaN(range)) return 3_600_000;
+  if (Number.isNaN(range)) return DEFAULT_RANGE_MS;
   return Math.min(MAX_RANGE_MS, Math.max(MIN_RANGE_MS, range));
 }
 

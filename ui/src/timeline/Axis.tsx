@@ -4,12 +4,14 @@ import type { BandOut, TimelineOut } from "../api/schema";
 import { linear } from "../charts/scale";
 import { timeTicks } from "../charts/TimeBars";
 import { useWidth } from "../charts/useWidth";
+import { columnsOf } from "../lib/periodReport";
 import { useZone } from "../lib/prefs";
 import { formatDuration } from "../lib/time";
-import { type Lanes, lanesOf, type View } from "../lib/timeline";
+import type { Lane, View } from "../lib/timeline";
 import { bandExtent, HATCHED, Hatching } from "./bands";
 import { Density, STRIP_HEIGHT } from "./Density";
 import { LaneRow } from "./LaneRow";
+import { COLUMN_WIDTH, Headings } from "./Report";
 
 /** A density chart of all jobs, then the `search` element and a lane per job and monitor. */
 export function Axis({
@@ -23,7 +25,7 @@ export function Axis({
   onSelect,
 }: {
   data: TimelineOut | undefined;
-  lanes: Lanes | undefined;
+  lanes: readonly Lane[] | undefined;
   bands: readonly BandOut[];
   search: ReactNode;
   /** Shown if there are no lanes. */
@@ -34,17 +36,20 @@ export function Axis({
 }) {
   const [ref, containerWidth] = useWidth<HTMLDivElement>(900);
   const zone = useZone();
-  const phone = containerWidth < 620;
+  const columns = columnsOf(lanes?.map((lane) => lane.report) ?? []);
+  const phone = containerWidth < 560 + columns.length * COLUMN_WIDTH;
   // On a phone, each name is placed above its lane, because there is no room beside it.
-  const left = phone ? 12 : Math.round(Math.min(320, Math.max(190, containerWidth * 0.3)));
+  const left = phone ? 12 : Math.round(Math.min(320, Math.max(190, containerWidth * 0.22)));
   const top = phone ? 22 : 0;
   const head = top + STRIP_HEIGHT + 24;
-  const width = Math.max(60, containerWidth - left - 14);
+  const width = Math.max(
+    60,
+    containerWidth - left - 14 - (phone ? 0 : columns.length * COLUMN_WIDTH),
+  );
   const x = useMemo(
     () => linear([view.since, view.until], [0, width]),
     [view.since, view.until, width],
   );
-  const shown = useMemo(() => lanes && lanesOf(lanes), [lanes]);
   const ticks = timeTicks(view.since, view.until, width, zone);
 
   return (
@@ -66,13 +71,17 @@ export function Axis({
           <Skeleton height={STRIP_HEIGHT - 10} width={width} />
         )}
       </div>
-      <div className="lane-search">{search}</div>
-      {shown?.length === 0 && <div className="blank lane-end">{emptyText}</div>}
-      {shown?.map((lane) => (
+      <div className="lane-search">
+        {search}
+        {!phone && <Headings columns={columns} />}
+      </div>
+      {lanes?.length === 0 && <div className="blank lane-end">{emptyText}</div>}
+      {lanes?.map((lane) => (
         <LaneRow
           key={lane.id}
           lane={lane}
           pauses={bands.filter((band) => band.job_id === lane.id)}
+          columns={columns}
           left={left}
           stacked={phone}
           width={width}

@@ -1,11 +1,20 @@
 import { useState } from "react";
 import { Link, useNavigate } from "react-router";
 import type { BandOut } from "../api/schema";
-import { pagePath } from "../lib/paths";
+import type { Column } from "../lib/periodReport";
 import { useZone } from "../lib/prefs";
 import { exactTime } from "../lib/time";
-import { describeLane, hasTrouble, type Lane, type Mark, marksOf, wrapName } from "../lib/timeline";
+import {
+  describeLane,
+  hasTrouble,
+  type Lane,
+  lanePath,
+  type Mark,
+  marksOf,
+  wrapName,
+} from "../lib/timeline";
 import { bandExtent, HATCHED } from "./bands";
+import { Counts, Why } from "./Report";
 
 /** A generous estimate of the average character width of a job's name, in pixels. */
 const CHARACTER_WIDTH = 7.4;
@@ -14,6 +23,7 @@ const HEIGHT = 24;
 export function LaneRow({
   lane,
   pauses,
+  columns,
   left,
   stacked,
   width,
@@ -23,6 +33,7 @@ export function LaneRow({
   lane: Lane;
   /** When the job was paused. */
   pauses: readonly BandOut[];
+  columns: readonly Column[];
   left: number;
   stacked: boolean;
   width: number;
@@ -42,12 +53,12 @@ export function LaneRow({
   return (
     <div
       className={`lane${stacked ? " stacked" : ""}`}
-      style={stacked ? undefined : { gridTemplateColumns: `${left}px 1fr` }}
+      style={stacked ? undefined : { gridTemplateColumns: `${left}px ${width}px 1fr` }}
       data-lane={name}
     >
       <Link
         className={`name lane-name${hasTrouble(lane) ? " tone-bad" : ""}`}
-        to={pagePath(lane)}
+        to={lanePath(lane)}
         aria-label={fitsFully ? name : undefined}
         data-tip={fitsFully ? undefined : name}
       >
@@ -99,7 +110,7 @@ export function LaneRow({
               <rect
                 x={mark.x - 1}
                 y={0}
-                width={mark.width + 3}
+                width={Math.max(mark.width, (mark.startedX ?? 0) - mark.x + 3) + 3}
                 height={HEIGHT}
                 fill="transparent"
               />
@@ -128,6 +139,8 @@ export function LaneRow({
           </div>
         )}
       </div>
+      {lane.report && <Counts row={lane.report} columns={columns} />}
+      {lane.report && <Why row={lane.report} now={now} />}
     </div>
   );
 }
@@ -155,6 +168,14 @@ function Point({ mark }: { mark: Mark }) {
       return <rect {...common} y={2} height={20} fill="var(--bad-fill)" />;
     case "succeeded":
       return <rect {...common} y={6} height={12} fill="var(--good-fill)" />;
+    case "late": {
+      // A line leads from the time at which it was due to a diamond at its start.
+      const end = Math.max(mark.x, mark.startedX ?? 0) - 3;
+      const outline = `M${mark.x} 8v8M${mark.x} 12H${end}M${end} 12l4 -4l4 4l-4 4z`;
+      return (
+        <path d={outline} fill="var(--warn-fill)" stroke="var(--warn-fill)" strokeWidth={1.5} />
+      );
+    }
     case "live":
       return <rect {...common} y={4} height={16} fill="var(--busy-fill)" />;
     case "skipped":
@@ -223,6 +244,7 @@ function Band({ mark }: { mark: Mark }) {
 }
 
 const OUTLINES: Record<string, string> = {
+  late: "var(--warn-fill)",
   skipped: "var(--warn-fill)",
   cancelled: "var(--quiet-fill)",
   unknown: "var(--quiet-fill)",

@@ -23,11 +23,12 @@ type Props = WorkRequest & {
   /** What it applies to, for screen readers, where a page has several such buttons. */
   of?: string;
   primary?: boolean;
+  small?: boolean;
   disabled?: boolean;
 };
 
 /** Opens the dialog of Run, Repair or Mark. */
-export function WorkButton({ label, of, primary, disabled, ...request }: Props) {
+export function WorkButton({ label, of, primary, small, disabled, ...request }: Props) {
   const { refusal } = useSession();
   const { text, Icon, needs } = ACTIONS[request.action];
   return (
@@ -36,6 +37,7 @@ export function WorkButton({ label, of, primary, disabled, ...request }: Props) 
         <Button
           ref={passFocusOnRemoval}
           variant={primary ? "filled" : "default"}
+          {...(small && { size: "compact-sm" })}
           leftSection={<Icon size={15} aria-hidden="true" />}
           disabled={refused || disabled}
           aria-label={of && text.replace("…", ` ${of}`)}

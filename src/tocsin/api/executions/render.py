@@ -1,6 +1,6 @@
 """JSON rendering of executions."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, cast
 
 from msgspec.structs import replace
@@ -15,12 +15,19 @@ from tocsin.api.executions.schemas import (
 )
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.codec import attempts_to_json
+from tocsin.domain.monitors.state import Outage, find_outage_at
+from tocsin.domain.period_report.verdicts import may_be_held_up
 from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription
-from tocsin.domain.wording.runs import RUN_WORDS, describe_handler_skip, describe_next_attempt
+from tocsin.domain.wording.runs import (
+    RUN_WORDS,
+    describe_handler_skip,
+    describe_next_attempt,
+    describe_outage,
+)
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.service import OutputPage
 
@@ -138,6 +145,15 @@ def execution_json(
             "label": describe_next_attempt(number, None if latest is None else latest.max_attempts),
         }
     return rendered
+
+
+def add_outage(rendered: ExecutionOut, run: Execution, outages: Sequence[Outage]) -> None:
+    """Name the outage, if any, that has kept a run from starting when it was due."""
+    outage = find_outage_at(outages, run.due) if may_be_held_up(run) else None
+    if outage and (run.reason is Reason.MISFIRE or run.due + (lateness(run) or 0) >= outage.end):
+        rendered["outage"] = describe_outage(outage)
+        if run.reason is Reason.MISFIRE:
+            rendered["reason_text"] = rendered["outage"]
 
 
 def _share_json(share: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -9,7 +9,7 @@ from fastapi import FastAPI, Query, Request, Response
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.executions.render import execution_json, open_attempt_json, output_json
+from tocsin.api.executions.render import add_outage, execution_json, open_attempt_json, output_json
 from tocsin.api.executions.schemas import ExecutionOut, ExecutionPage, OutputOut, RetriesOut
 from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.lenient_body import read_declared
@@ -97,6 +97,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             execution_json(run, scope, described.get(run.id))
             async for run in cooperatively(page.items)
         ]
+        outages = await service.list_outages(page.items)
+        for rendered, run in zip(items, page.items, strict=True) if outages else ():
+            add_outage(rendered, run, outages)
         hidden = context.services.hidden_parents.with_scope(scope)
         return json_response(items_json(await hidden.conceal(items), next_cursor))
 
@@ -229,6 +232,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             rendered["open_attempt"] = open_attempt_json(attempt)
         if (wait := await service.pool_wait(execution)) is not None:
             rendered["pool_wait"] = pool_wait_json(wait)
+        add_outage(rendered, execution, await service.list_outages([execution]))
         return await concealed_response(context, request, rendered)
 
     @app.get(

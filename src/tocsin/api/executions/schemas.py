@@ -239,6 +239,9 @@ class ExecutionOut(ExecutionSummary):
     has_body: NotRequired[
         Annotated[bool, Field(description="A trigger's body has replaced that of the job.")]
     ]
+    outage: NotRequired[
+        Annotated[str, Field(description="In words, the outage that has skipped or delayed it.")]
+    ]
     params: NotRequired[dict[str, str]]
     inherited: NotRequired[
         Annotated[dict[str, str], Field(description="The values that it took with `inherit`.")]

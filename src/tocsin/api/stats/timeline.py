@@ -58,19 +58,21 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.get(
         "/api/v1/timeline/lanes",
         summary="Get the timeline of each job and monitor",
-        description="Jobs with no runs in the range are omitted. A single run in a step has its "
+        description="Each row of the period report has a lane, as has each job or monitor with "
+        "upcoming runs. A single run in a step has its "
         "instant; consecutive steps with runs form one span with a count. Past executions count "
         "by scheduled time, and a monitor's runs by their end.",
-        responses=response_docs(200, LanesOut, "Jobs with failures first, then by name"),
+        responses=response_docs(200, LanesOut, "In the order of the report, then by name"),
     )
     @requires(Action.READ)
     async def list_lanes(parameters: JobTimelinesParameters, request: Request) -> Response:
         since, until, step = read_time_range(parameters, context.now())
-        scoped = timeline.with_scope(get_caller_scope(request))
-        text, limit = parameters.text, parameters.limit
-        rows = await scoped.job_rows(since, until, step, text=text, limit=limit)
-        monitors = await scoped.monitor_rows(rows.axis, text=text, limit=limit)
-        return json_response(job_timelines_json(rows, monitors))
+        scope, text, limit = get_caller_scope(request), parameters.text, parameters.limit
+        report = await context.services.period_report.with_scope(scope).get(since, until, text=text)
+        lanes = await timeline.with_scope(scope).lanes(
+            report, since, until, step, text=text, limit=limit
+        )
+        return json_response(job_timelines_json(report, *lanes))
 
     @app.get(
         "/api/v1/timeline/bands",

@@ -1,14 +1,25 @@
 """Response schemas and rendering for the timeline."""
 
+from collections.abc import Callable
+from functools import partial
 from typing import Annotated, NotRequired
 
 from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import DurationText, Instant
+from tocsin.api.stats.period_report import (
+    ReportHeadOut,
+    ReportRowOut,
+    report_head_json,
+    report_row_json,
+)
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import State
-from tocsin.domain.instant import format_instant
+from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.period_report.model import Row
+from tocsin.domain.period_report.summary import Report
 from tocsin.domain.stats.timeline_spans import Span
 from tocsin.services.stats.timeline import Timeline
 from tocsin.services.stats.timeline_monitors import UNKNOWN, MonitorRow, MonitorRows
@@ -77,6 +88,8 @@ class PastSpanOut(TypedDict):
     cancelled: int
     skipped: int
     live: int
+    late: Annotated[int, Field(description="Those of `succeeded` that started late.")]
+    started_at: Annotated[Instant | None, Field(description="When a single late run started.")]
     execution_id: Annotated[
         str | None, Field(description="The first execution with the worst result.")
     ]
@@ -97,9 +110,17 @@ class LaneOut(TypedDict):
     job_name: str
     past: list[PastSpanOut]
     ahead: list[AheadSpanOut]
+    report: NotRequired[ReportRowOut]
     successes_since: NotRequired[
         Annotated[Instant, Field(description="Earlier successes in the range may be deleted.")]
     ]
+
+
+class OneOffLaneOut(TypedDict):
+    """The past runs of the one-off jobs that share a row of the report."""
+
+    past: list[PastSpanOut]
+    report: ReportRowOut
 
 
 class ReportedSpanOut(AheadSpanOut):
@@ -126,25 +147,28 @@ class MonitorLaneOut(TypedDict):
     past: list[ReportedSpanOut]
     ahead: list[AheadSpanOut]
     down: list[DownTimeOut]
+    report: NotRequired[ReportRowOut]
     reports_since: NotRequired[
         Annotated[Instant, Field(description="Earlier reports in the range may be missing.")]
     ]
 
 
 class LanesOut(TypedDict):
-    """Per-job timelines for a time range, sorted with failed jobs first and then by name."""
+    """Per-job timelines for a time range, in the order of the period report and then by name."""
 
     since: Instant
     until: Instant
     now: Instant
     step: DurationText
+    report: ReportHeadOut
     items: list[LaneOut]
-    total: Annotated[int, Field(description="Jobs with runs in the range, returned or not.")]
+    one_off: list[OneOffLaneOut]
+    total: Annotated[int, Field(description="The lanes of jobs, returned or not.")]
     left_out: Annotated[
         int,
         Field(description="Jobs omitted beyond the limit of 10,000, counted up to 100,000."),
     ]
-    monitors: Annotated[list[MonitorLaneOut], Field(description="Worst health first.")]
+    monitors: list[MonitorLaneOut]
     monitors_total: Annotated[int, Field(description="Monitors with a lane, returned or not.")]
     monitors_left_out: Annotated[
         bool, Field(description="Whether there are more than the 1,000 that were examined.")
@@ -184,24 +208,30 @@ def timeline_json(timeline: Timeline) -> TimelineOut:
     }
 
 
-def job_timelines_json(rows: TimelineRows, monitors: MonitorRows) -> LanesOut:
+def job_timelines_json(report: Report, rows: TimelineRows, monitors: MonitorRows) -> LanesOut:
     """Render the timeline of each job and monitor."""
-    axis = rows.axis
+    axis, render = rows.axis, partial(report_row_json, report=report)
     return {
         "since": format_instant(axis.since),
         "until": format_instant(axis.until),
         "now": format_instant(axis.now),
         "step": format_duration(axis.step),
-        "items": [_lane_json(row) for row in rows.items],
+        "report": report_head_json(report),
+        "items": [_lane_json(own, own.job, render) for own in rows.items if own.job],
+        "one_off": [
+            {"past": list(map(_past_span_json, own.past)), "report": render(own.row)}
+            for own in rows.items
+            if own.row and not own.job
+        ],
         "total": rows.total,
         "left_out": rows.left_out,
-        "monitors": [_monitor_lane_json(row) for row in monitors.items],
+        "monitors": [_monitor_lane_json(row, render) for row in monitors.items],
         "monitors_total": monitors.total,
         "monitors_left_out": not monitors.is_complete,
     }
 
 
-def _monitor_lane_json(row: MonitorRow) -> MonitorLaneOut:
+def _monitor_lane_json(row: MonitorRow, render: Callable[[Row], ReportRowOut]) -> MonitorLaneOut:
     lane: MonitorLaneOut = {
         "monitor_id": row.id,
         "monitor_name": row.name,
@@ -218,21 +248,25 @@ def _monitor_lane_json(row: MonitorRow) -> MonitorLaneOut:
         "ahead": [_span_json(span) for span in row.ahead],
         "down": [
             {"since": format_instant(since), "until": format_instant(until)}
-            for since, until in row.down
+            for since, until in (row.row.down if row.row else ())
         ],
     }
+    if row.row:
+        lane["report"] = render(row.row)
     if row.reports_since is not None:
         lane["reports_since"] = format_instant(row.reports_since)
     return lane
 
 
-def _lane_json(row: TimelineRow) -> LaneOut:
+def _lane_json(row: TimelineRow, job: Job, render: Callable[[Row], ReportRowOut]) -> LaneOut:
     lane: LaneOut = {
-        "job_id": row.job.id,
-        "job_name": row.job.name,
+        "job_id": job.id,
+        "job_name": job.name,
         "past": [_past_span_json(span) for span in row.past],
         "ahead": [_span_json(span) for span in row.ahead],
     }
+    if row.row:
+        lane["report"] = render(row.row)
     if row.successes_since is not None:
         lane["successes_since"] = format_instant(row.successes_since)
     return lane
@@ -248,6 +282,8 @@ def _past_span_json(span: Span) -> PastSpanOut:
         "cancelled": states.get(State.CANCELLED, 0),
         "skipped": states.get(State.SKIPPED, 0),
         "live": states.get(State.PENDING, 0) + states.get(State.CLAIMED, 0),
+        "late": span.late,
+        "started_at": format_optional(span.started_at if span.count == 1 else None),
         "execution_id": span.execution_id,
     }
 

@@ -1,7 +1,9 @@
 """The ``tocsin status`` command, which summarizes a server's readiness, jobs and alerts."""
 
+import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 from rich.text import Text
@@ -14,9 +16,10 @@ from tocsin.cli.alerts.status import (
     describe_delivery_problems,
     print_attention,
 )
-from tocsin.cli.common.failure import CommandFailed, ExitCode
+from tocsin.cli.cluster.period_report import describe_skipping, print_report
+from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
+from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms, parse_user_time
 from tocsin.cli.display.output import (
     DetailView,
     Item,
@@ -27,19 +30,50 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.display.retries import describe_retry
+from tocsin.cli.jobs.definition import parse_past_time_option
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
 from tocsin.cli.remote.readiness import explain_unready, read_readiness
+from tocsin.domain.instant import DAY, format_instant
 from tocsin.domain.sentences import capitalize
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 _COUNTED_RETRIES = 100
+_PAGE = 500
+_TIME_OF_DAY = re.compile(r"\d\d?:\d\d(:\d\d)?")
 
 
-def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
+def status(
+    *,
+    since: Annotated[
+        str | None,
+        typer.Option(
+            metavar="TIME|DURATION",
+            help="Instead, report what ran since then, what did not, and why: 63h, or 18:00.",
+        ),
+    ] = None,
+    until: Annotated[
+        str | None, typer.Option(metavar="TIME|DURATION", help="The end of the report.")
+    ] = None,
+    tag: Annotated[
+        list[str] | None,
+        typer.Option("--tag", "-t", metavar="TAG", help="Report only what has this tag."),
+    ] = None,
+    everything: Annotated[
+        bool, typer.Option("--all", help="Give each job and monitor a row of the report.")
+    ] = False,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
     """Show what needs attention, and the next runs. Fails if the server is not ready."""
+    if since is not None:
+        bounds = {"since": _read_bound("--since", since), "until": _read_bound("--until", until)}
+        _report_periods({**bounds, "tag": tag}, server, everything=everything, as_json=as_json)
+        return
+    if until or tag or everything:
+        raise usage_error("--until, --tag and --all belong to a report; add --since 24h")
     with connect(server) as client:
         response = client.get_health("/readyz")
         readiness = read_readiness(response)
@@ -58,6 +92,29 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
         raise typer.Exit(int(ExitCode.FAILED))
 
 
+def _read_bound(option: str, text: str | None) -> str | None:
+    """Read a duration before now, or a time. A time of day is its last occurrence."""
+    instant = parse_past_time_option(option, text)
+    if instant and text and _TIME_OF_DAY.fullmatch(text.strip()):
+        return format_instant(parse_user_time(text, now=now_ms() - DAY))
+    return instant
+
+
+def _report_periods(query: Item, server: Server, *, everything: bool, as_json: bool) -> None:
+    with connect(server) as client:
+        get = partial(client.get, "/timeline/report", all=everything, limit=_PAGE, **query)
+        report = get()
+        while (everything or as_json) and report["next_cursor"]:
+            # The same end keeps the rows of all pages in one order.
+            page = get(cursor=report["next_cursor"], until=report["until"])
+            report |= {"items": report["items"] + page["items"], "next_cursor": page["next_cursor"]}
+        if as_json:
+            print_json(report)
+        else:
+            print_report(report, everything=everything)
+            client.note_other_namespaces()
+
+
 def _fetch_report(client: Client, *, as_json: bool) -> Item:
     report: dict[str, Any] = {"summary": client.get("/attention:summary", limit=LISTED_ITEMS)}
     for name in ("stats", "cluster", "alerting", "restore"):
@@ -66,6 +123,8 @@ def _fetch_report(client: Client, *, as_json: bool) -> Item:
         return {**report, **_fetch_plain_list(client)}
     # The runs that wait for a retry are in no incident yet.
     report["retries"] = client.get("/executions", retrying="true", limit=_COUNTED_RETRIES)["items"]
+    last_hour = client.get("/timeline/report", since="1h", limit=_PAGE)["items"]
+    report["skipping"] = [row for row in last_hour if row["outgrows_interval"]]
     client.note_other_namespaces()
     return report
 
@@ -124,6 +183,9 @@ def _print_status(report: Item) -> None:
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
     _add_retry_rows(table, report["retries"])
+    for index, row in enumerate(report["skipping"][:LISTED_PER_KIND]):
+        line = Text(describe_skipping(row, "times in the last hour"), style="yellow")
+        table.add("" if index else "Skipping", line)
     if stats:
         _add_figure_rows(table, stats)
     table.print()
@@ -170,9 +232,6 @@ def _add_figure_rows(table: DetailView, stats: Item) -> None:
     ]
     if percentiles:
         table.add("Start delay", "   ".join(percentiles))
-    if (ratio := stats.get("success_ratio")) is not None:
-        style = "green" if ratio == 1 else "yellow"
-        table.add("Success", Text(f"{100 * ratio:.4g} %", style=style))
 
 
 def _format_counts(counts: Item) -> Text:

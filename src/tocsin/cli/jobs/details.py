@@ -164,6 +164,8 @@ def print_execution(execution: Item) -> None:
         table.add("Requested", format_timestamp(execution.get("fire_time"), now))
     if execution.get("due") != execution.get("fire_time"):
         table.add("Due", format_timestamp(execution.get("due"), now))
+    if execution.get("outage") and execution.get("state") != "skipped":
+        table.add("Late", execution["outage"])
     trigger = {
         "schedule": "its schedule",
         "manual": "a request",

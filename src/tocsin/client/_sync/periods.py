@@ -2,15 +2,22 @@
 
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime, timedelta
 from typing import Literal
 
 from ..models import Backfill
-from ..period_models import Entry, Period, PeriodGrid, Repair
+from ..period_models import Entry, Period, PeriodGrid, PeriodReport, Repair
 from .backfills import Backfills, Bound, format_range
 from .resources import _path
 from .transport import Transport
 
 Selection = Iterable[Entry | Period | Bound]
+
+
+def _bound(at: str | datetime | timedelta | None) -> str | None:
+    if isinstance(at, timedelta):
+        return f"{round(at.total_seconds())}s"
+    return at.astimezone().isoformat() if isinstance(at, datetime) else at
 
 
 class Periods:
@@ -37,6 +44,27 @@ class Periods:
         """Return a job's whole chain by the job's newest ``limit`` periods, by default 60."""
         path = _path("jobs", job, "periods") + ":grid"
         return PeriodGrid.of(self._transport.get(path, limit=limit, cursor=cursor))
+
+    def report(
+        self,
+        since: str | datetime | timedelta = "24h",
+        until: str | datetime | timedelta | None = None,
+        *,
+        tags: Sequence[str] = (),
+        everything: bool = False,
+    ) -> PeriodReport:
+        """Return what was due in a range, what became of it, and why.
+
+        A duration such as ``"63h"`` counts back from now. With ``everything``, no row is folded.
+        """
+        query = {"since": _bound(since), "until": _bound(until), "tag": [*tags], "all": everything}
+        page = first = self._transport.get("/timeline/report", limit=500, **query)
+        rows = [*page["items"]]
+        while cursor := page["next_cursor"]:
+            query |= {"since": first["since"], "until": first["until"]}
+            page = self._transport.get("/timeline/report", limit=500, cursor=cursor, **query)
+            rows += page["items"]
+        return PeriodReport.of({**first, "items": rows, "next_cursor": None})
 
     def undone(self, job: str | None = None, *, limit: int | None = None) -> Iterator[Entry]:
         """Yield the undone work of one job or of all, newest first."""

@@ -4,11 +4,11 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from tocsin.domain.components.problem import OUTAGE_SKIPPED_RUNS, Problem
-from tocsin.domain.duration import format_duration
-from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.wording.phrases import count_noun
+from tocsin.domain.wording.runs import round_duration
 
 NOTICE_LASTS: Millis = 15 * MINUTE
 """Further outages within this time, as in a crash loop, add no incident."""
@@ -17,17 +17,15 @@ SHORT_OUTAGE: Millis = 10 * MINUTE
 """After a shorter outage, such as a reboot, late runs and those that a later run has made up
 for are no news."""
 
-MAX_READ = 2_000
-"""The most skipped records, and late runs, that are counted. Each round of checks reads them."""
+COUNTED_FOR: Millis = 3 * MINUTE
+"""How long after an outage its runs are counted anew, while the nodes catch up."""
 
 MAX_NAMED = 3
 
 _AFTER_OUTAGE = (
     "Tocsin is running again. {}Set TOCSIN_WATCHDOG_URL to hear of an outage while it lasts."
 )
-_AFTER_SKIPS = (
-    "If a job's skipped work is still needed, run it now with `tocsin jobs trigger JOB`. "
-)
+_AFTER_SKIPS = "`tocsin undone` lists the work that is still needed. "
 _AFTER_RESTORE = (
     "These runs may have taken place after the backup. Check that before you retry one."
 )
@@ -61,9 +59,7 @@ def outage_problem(
     if skipped.by_job:
         cause += f", and skipped {_describe_runs(skipped)}"
     if late.by_job:
-        delay = outage.end - first_due
-        unit = MINUTE if delay >= MINUTE else SECOND
-        longest = format_duration(max(unit, round(delay / unit) * unit))
+        longest = round_duration(outage.end - first_due)
         cause += f". It was up to {longest} late in starting {_describe_runs(late)}"
     return OUTAGE_SKIPPED_RUNS.problem(
         "tocsin", namespace=namespace, since=outage.start, cause=cause, remedy=remedy

@@ -1,5 +1,6 @@
 """The state of a monitor: its health, its live runs, and the reports that change them."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
@@ -9,7 +10,7 @@ from msgspec import field
 from tocsin.domain.alerts.detection.safety_net import Outcome
 from tocsin.domain.alerts.incident import AlertType
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.model import OUTAGE_AFTER, Health, MonitorSpec
 from tocsin.domain.monitors.twin_hosts import ReportingHosts
 from tocsin.domain.numbers.history import Measurement
@@ -237,6 +238,16 @@ class Outage:
         """Whether the outage was long enough to excuse a monitor's missing report."""
         own = None if spec is None else spec.outage_after
         return self.end - self.start > (own or OUTAGE_AFTER)
+
+
+OUTAGE_MARGIN: Millis = MINUTE
+"""A run that was due this shortly before an outage may not have started yet."""
+
+
+def find_outage_at(outages: Iterable[Outage], due: Millis) -> Outage | None:
+    """Return the outage that has kept a run from starting when it was due, if any."""
+    long = (outage for outage in outages if outage.exceeds_threshold())
+    return next((own for own in long if own.start - OUTAGE_MARGIN <= due <= own.end), None)
 
 
 class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):

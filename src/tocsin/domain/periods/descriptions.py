@@ -10,6 +10,7 @@ from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState
 from tocsin.domain.periods.tracking import OwedRange
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.targets.description import one_line_cause
+from tocsin.domain.wording.runs import describe_outage
 
 NO_CALL = "No call was made."
 
@@ -86,12 +87,13 @@ def _describe_state(period: Period) -> str:
     is_done = period.state is PeriodState.DONE
     if period.is_marked and (mark := period.mark):
         return f"{mark.by} marked it as {mark.kind}" + (f": {mark.note}" if mark.note else ".")
-    if period.owed_since is not None and reason is not Reason.RESTORED:
+    is_owed = period.owed_since is not None and reason is not Reason.RESTORED
+    if is_owed or (period.was_paused and reason is Cause.NO_RUN):
         return "The job was paused at this time."
     if period.is_prevented:
         return "Tocsin held back this run, because it may repeat the work of another."
     if period.was_dropped_by_outage:
-        return _WORDS[Reason.MISFIRE]
+        return f"{describe_outage(period.outage)}." if period.outage else _WORDS[Reason.MISFIRE]
     if reason is Cause.RUNNING:
         is_waiting = run is not None and run.state is State.PENDING
         awaited = "its retry" if run and run.attempts else "its turn"

@@ -44,8 +44,13 @@ class PeriodReader(Protocol):
     def preload(self, job_ids: Collection[str]) -> None:
         """Prepare for questions about many jobs, which then need fewer queries."""
 
-    def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
-        """Load the runs of many jobs' periods at once, except for periods over a day old."""
+    def preload_periods(
+        self, periods: Iterable[tuple[str, PeriodKey]], *, since: Millis | None = None
+    ) -> None:
+        """Load at once the runs of many periods after ``since``, by default a day ago."""
+
+    def may_have_windows(self, job: Job) -> bool:
+        """Return ``False`` if ``preload`` has found that no run of a job has had a window."""
 
     def preload_past_schedules(self, job_ids: Collection[str]) -> None:
         """Load the past schedules of many jobs at once."""

@@ -40,6 +40,10 @@ class Span:
     """Whether ``count`` is only a lower bound."""
     execution_id: str | None = None
     """The id of the oldest execution that has the span's most severe state."""
+    late: int = 0
+    """How many of its successes started late."""
+    started_at: Millis | None = None
+    """When the first of those started."""
 
     @property
     def worst_state(self) -> State | None:
@@ -65,9 +69,9 @@ def group_fires_into_spans(
 def merge_spans(spans: Iterable[Span], *, origin: Millis, step: Millis) -> Sequence[Span]:
     """Merge neighbouring marks on a timeline if they are too dense to draw separately."""
 
-    def group_key(numbered: tuple[int, Span]) -> tuple[int, State | None]:
+    def group_key(numbered: tuple[int, Span]) -> tuple[int, State | None, bool]:
         number, span = numbered
-        return (span.since - origin) // step - number, span.worst_state
+        return (span.since - origin) // step - number, span.worst_state, span.late > 0
 
     runs = [[span for _, span in group] for _, group in groupby(enumerate(spans), key=group_key)]
     close = [part for part in runs if len(part) > 1]
@@ -93,4 +97,5 @@ def _combine_spans(part: Sequence[Span]) -> Span:
         states=states,
         at_least=any(span.at_least for span in part),
         execution_id=part[0].execution_id,
+        late=sum(span.late for span in part),
     )

@@ -3,7 +3,10 @@
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import Reason
+from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.monitors.state import Outage
 
 
 class RunWords(NamedTuple):
@@ -37,6 +40,17 @@ RUN_WORDS: Final[Mapping[str, RunWords]] = {
     ),
     Reason.UNKNOWN_OUTCOME: RunWords("held back", "the failed run may have done its work"),
 }
+
+
+def round_duration(duration: Millis) -> str:
+    """Format a duration to the minute, or to the second if it is shorter."""
+    unit = MINUTE if duration >= MINUTE else SECOND
+    return format_duration(max(unit, round(duration / unit) * unit))
+
+
+def describe_outage(outage: Outage) -> str:
+    """Give an outage as the reason why a run did not start when it was due."""
+    return f"Tocsin was down for {round_duration(outage.end - outage.start)} at this time"
 
 
 def describe_next_attempt(number: int, limit: int | None) -> str:

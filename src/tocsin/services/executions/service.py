@@ -13,6 +13,8 @@ from tocsin.domain.executions.model import (
 from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.monitors.state import Outage
+from tocsin.domain.period_report.verdicts import may_be_held_up
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import ScopedService
@@ -22,6 +24,7 @@ from tocsin.store.port import (
     ExecutionStore,
     JobStore,
     JobView,
+    MonitorStore,
     Page,
     PoolStore,
 )
@@ -34,7 +37,7 @@ OUTPUT_PAGE = 32
 """Chunks of output in one response."""
 
 
-class _Store(DeferredStore, ExecutionStore, JobStore, PoolStore, Protocol): ...
+class _Store(DeferredStore, ExecutionStore, JobStore, PoolStore, MonitorStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -89,6 +92,11 @@ class ExecutionService(ScopedService):
         return replace(
             wait, holders=[holder for holder in wait.holders if holder.job_id in visible]
         )
+
+    async def list_outages(self, runs: Sequence[Execution]) -> Sequence[Outage]:
+        """Return the outages of Tocsin that may have skipped or delayed some of the runs."""
+        due = [run.due for run in runs if may_be_held_up(run)]
+        return await self._store.outages(min(due)) if due else ()
 
     async def _is_visible(self, execution: Execution) -> bool:
         if execution.namespace != self._scope.namespace:

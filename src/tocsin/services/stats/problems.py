@@ -1,5 +1,6 @@
 """The periodic checks for nodes that are gone, and for outages of the whole installation."""
 
+from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Protocol
 
@@ -15,7 +16,12 @@ from tocsin.domain.components.lost_nodes import (
 )
 from tocsin.domain.components.problem import NODE_LOST, OUTAGE_SKIPPED_RUNS, Problem
 from tocsin.domain.instant import DAY, FOREVER, MINUTE, Millis
-from tocsin.store.port import ComponentStore, MonitorStore, NodeReader, RestoreStore
+from tocsin.domain.jobs.model import Job, MisfirePolicy
+from tocsin.domain.monitors.state import OUTAGE_MARGIN, Outage
+from tocsin.domain.period_report.model import ReportQuery
+from tocsin.domain.period_report.summary import EventKind
+from tocsin.services.stats.period_report import ReportStore, read_report
+from tocsin.store.port import AccessStore, ComponentStore, MonitorStore, NodeReader
 from tocsin.store.port.replication import Membership
 
 FORGET_AFTER: Millis = 30 * DAY
@@ -24,8 +30,10 @@ FORGET_AFTER: Millis = 30 * DAY
 STOPPED_MEMBER_GRACE: Millis = 15 * MINUTE
 """How long a member of a replicated cluster may stay away after a clean stop, as for a reboot."""
 
+type _OmitExamples = Callable[[str, Mapping[str, int]], Awaitable[Mapping[str, int]]]
 
-class _Store(ComponentStore, MonitorStore, NodeReader, RestoreStore, Protocol): ...
+
+class _Store(AccessStore, ComponentStore, MonitorStore, NodeReader, ReportStore, Protocol): ...
 
 
 async def check_lost_nodes(
@@ -85,7 +93,7 @@ async def check_members(
 async def check_outages(
     store: _Store,
     timezone: str,
-    omit_examples: Callable[[str, Mapping[str, int]], Awaitable[Mapping[str, int]]],
+    omit_examples: _OmitExamples,
     known: Sequence[Problem],
     now: Millis,
 ) -> list[Problem]:
@@ -93,40 +101,68 @@ async def check_outages(
 
     ``omit_examples`` takes the demonstration's jobs out of a namespace's runs.
     """
-    found = {
-        problem.id: replace(problem, dismissed=True)
-        for problem in known
-        if problem.kind == OUTAGE_SKIPPED_RUNS.name
-    }
     recent = [
         outage
         for outage in await store.outages(now - outages.NOTICE_LASTS)
         if outage.exceeds_threshold() and outage.end <= now
     ]
-    if recent:
-        restore = await store.get_restore()
-        for outage in recent:
-            is_restore = restore is not None and outage.start <= restore.restored_at <= outage.end
-            is_short = outage.end - outage.start < outages.SHORT_OUTAGE and not is_restore
-            skipped = await store.count_misfires(
-                outage.start, outage.end, limit=outages.MAX_READ, omit_made_up=is_short
+    found = {
+        problem.id: replace(problem, dismissed=not recent)
+        for problem in known
+        if problem.kind == OUTAGE_SKIPPED_RUNS.name
+    }
+    for outage in (own for own in recent if now - own.end <= outages.COUNTED_FOR):
+        for namespace in await store.namespaces():
+            problem = await _describe_outage(
+                store, outage, namespace, timezone, omit_examples, now=now
             )
-            delayed = await store.count_late_runs(outage.start, outage.end, limit=outages.MAX_READ)
-            for namespace in sorted({*skipped.by_namespace, *delayed.by_namespace}):
-                lost, late = [
-                    await omit_examples(namespace, runs.by_namespace.get(namespace, {}))
-                    for runs in (skipped, delayed)
-                ]
-                if not lost and (is_short or is_restore or not late):
-                    continue
-                problem = outages.outage_problem(
-                    outage,
-                    namespace,
-                    timezone,
-                    skipped=outages.AffectedRuns(lost, skipped.is_partial),
-                    late=outages.AffectedRuns(late, delayed.is_partial),
-                    first_due=min((delayed.first_due[namespace, job] for job in late), default=0),
-                    is_restore=is_restore,
-                )
-                found[problem.id] = problem
+            found |= {problem.id: problem} if problem else {}
     return list(found.values())
+
+
+async def _describe_outage(
+    store: _Store,
+    outage: Outage,
+    namespace: str,
+    timezone: str,
+    omit_examples: _OmitExamples,
+    *,
+    now: Millis,
+) -> Problem | None:
+    """Describe what the report says about an outage, if that is news to a namespace."""
+    since, until = outage.start - OUTAGE_MARGIN, outage.end + 1
+    query = ReportQuery(namespace=namespace, since=since, until=until, only_unusual=True)
+    report = await read_report(store, query, now)
+    events = (event for event in report.events if event.kind is not EventKind.PAUSE)
+    if (event := next((event for event in events if event.since == outage.start), None)) is None:
+        return None
+    skipped, delayed = Counter[str](), Counter[str]()
+    for tally in event.tallies:
+        delayed[tally.subject.name] += (late := tally.counts.late + tally.counts.in_progress)
+        skipped[tally.subject.name] += tally.counts.due - late
+    lost, late_runs = [await omit_examples(namespace, +runs) for runs in (skipped, delayed)]
+    is_restore = event.kind is EventKind.RESTORE
+    if outage.end - outage.start < outages.SHORT_OUTAGE and not is_restore:
+        losses = {
+            job.id
+            for job in (tally.subject for tally in event.tallies)
+            if isinstance(job, Job) and job.name in lost
+            if job.spec.misfire.policy is not MisfirePolicy.LATEST  # That makes up for them.
+        }
+        # Jobs with listed work or an incident have told of themselves.
+        losses -= {row.subject.id for row in report.rows if row.subject and row.listed}
+        is_news = bool(losses - await store.find_alerted_jobs(losses, outage.start))
+    else:
+        is_news = bool(lost or (late_runs and not is_restore))
+    if not is_news:
+        return None
+    started = (own.time for own in event.tallies if own.counts.late or own.counts.in_progress)
+    return outages.outage_problem(
+        outage,
+        namespace,
+        timezone,
+        skipped=outages.AffectedRuns(lost, report.is_partial),
+        late=outages.AffectedRuns(late_runs, report.is_partial),
+        first_due=min(started, default=0),
+        is_restore=is_restore,
+    )

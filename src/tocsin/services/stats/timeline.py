@@ -12,6 +12,7 @@ from typing import Protocol
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.period_report.summary import Report
 from tocsin.domain.schedule.zones import zone_names
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.stats.fire_counts import FireCounter
@@ -164,18 +165,26 @@ class TimelineService(ScopedService):
             complete_until=reach,
         )
 
-    async def job_rows(
-        self, since: Millis, until: Millis, step: Millis, *, text: str | None, limit: int
-    ) -> TimelineRows:
-        """Return the past and future fires of each job that matches the search ``text``."""
+    async def lanes(
+        self,
+        report: Report,
+        since: Millis,
+        until: Millis,
+        step: Millis,
+        *,
+        text: str | None,
+        limit: int,
+    ) -> tuple[TimelineRows, MonitorRows]:
+        """Return the lanes of the jobs and monitors in a report, and of others that will run."""
+        store, scope = self._store, self._scope
         axis = TimeAxis(since=since, until=until, now=self._now(), step=step)
-        return await read_timeline_rows(self._store, await self.scheduled_jobs(text), axis, limit)
-
-    async def monitor_rows(self, axis: TimeAxis, *, text: str | None, limit: int) -> MonitorRows:
-        """Return the results and due times of the monitors that match the search ``text``."""
-        namespace, tags = self._scope.namespace, self._scope.any_tags
-        query = MonitorQuery(namespace=namespace, any_tags=tags, text=text, limit=limit)
-        return await read_monitor_rows(self._store, query, axis)
+        jobs = await read_timeline_rows(
+            store, report.rows, await self.scheduled_jobs(text), axis, limit
+        )
+        query = MonitorQuery(
+            namespace=scope.namespace, any_tags=scope.any_tags, text=text, limit=limit
+        )
+        return jobs, await read_monitor_rows(store, report.rows, query, axis)
 
     async def _count_runs(self, since: Millis, until: Millis, step: Millis) -> RunCounts:
         steps: dict[Millis, ExecutionCounters] = {}

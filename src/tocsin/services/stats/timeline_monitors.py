@@ -1,14 +1,15 @@
 """The monitors' rows of the timeline: their results, when they were down, and what is due."""
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import groupby
+from itertools import groupby, islice
 
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import Report, ReportStatus
+from tocsin.domain.period_report.model import Row
 from tocsin.domain.schedule.zones import zone_names
 from tocsin.domain.stats.timeline_spans import Span, group_fires_into_spans, merge_spans
 from tocsin.pacing import cooperatively
@@ -17,10 +18,10 @@ from tocsin.store.port import MonitorDefinitionStore
 from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
 
 MAX_MONITORS = 1_000
-"""How many monitors are examined, those with the worst health first."""
+"""How many monitors are examined for upcoming runs, those with the worst health first."""
 
 MAX_REPORTS = 1_000
-"""How many of a monitor's newest reports and changes of health are read."""
+"""How many of a monitor's newest reports are read."""
 
 UNKNOWN = State.CANCELLED
 """The state under which a span counts the runs that ended without a result."""
@@ -43,15 +44,14 @@ class MonitorRow:
     name: str
     past: Sequence[Span]
     ahead: Sequence[Span]
-    down: Sequence[tuple[Millis, Millis]]
-    """When it was down. A missed run has no report, so only this shows it."""
+    row: Row | None
     reports_since: Millis | None
     """Set if the axis begins before the oldest report that could be read."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class MonitorRows:
-    """The rows of the monitors with the worst health, and how many others there are."""
+    """The first rows of monitors in the order of the report, and how many others there are."""
 
     items: Sequence[MonitorRow]
     total: int
@@ -60,31 +60,31 @@ class MonitorRows:
 
 
 async def read_monitor_rows(
-    store: MonitorDefinitionStore, query: MonitorQuery, axis: TimeAxis
+    store: MonitorDefinitionStore, rows: Sequence[Row], query: MonitorQuery, axis: TimeAxis
 ) -> MonitorRows:
-    """Build the rows of up to ``query.limit`` monitors that may have something on the axis."""
+    """Build the first lanes: for the report's ``rows``, then for monitors that will be due."""
     page = await store.list_monitors(
         replace(query, sort=MonitorSort.HEALTH, limit=MAX_MONITORS, now=axis.now)
     )
-    found = [record for record in page.items if _may_appear(record, axis)]
-    rows = [await _read_row(store, record, axis) for record in found[: query.limit]]
-    return MonitorRows(items=rows, total=len(found), is_complete=page.next is None)
-
-
-def _may_appear(record: MonitorWithState, axis: TimeAxis) -> bool:
-    state = record.state
-    is_due = state.due_at is not None and state.due_at < axis.until
-    return is_due or state.health is Health.DOWN or (state.seen_at or 0) >= axis.since
+    records = {record.monitor.id: record for record in page.items}
+    found: dict[str, Row | None] = {
+        row.subject.id: row for row in rows if isinstance(row.subject, Monitor)
+    }
+    for record in sorted(page.items, key=lambda record: record.monitor.name):
+        if (record.state.due_at or axis.until) < axis.until and axis.future_start < axis.until:
+            found.setdefault(record.monitor.id, None)
+    lanes = []
+    for monitor_id, row in islice(found.items(), query.limit):
+        if own := records.get(monitor_id) or await store.find_monitor(query.namespace, monitor_id):
+            lanes.append(await _read_row(store, own, row, axis))
+    return MonitorRows(items=lanes, total=len(found), is_complete=page.next is None)
 
 
 async def _read_row(
-    store: MonitorDefinitionStore, record: MonitorWithState, axis: TimeAxis
+    store: MonitorDefinitionStore, record: MonitorWithState, row: Row | None, axis: TimeAxis
 ) -> MonitorRow:
     monitor = record.monitor
-    reports = await _read_back(
-        lambda limit: store.list_reports(monitor.id, limit=limit),
-        lambda report: report.at < axis.since,
-    )
+    reports = await _read_back(store, monitor.id, axis.since)
     is_cut = record.reports > len(reports) > 0 and reports[-1].at > axis.since
     ahead = [span async for span in cooperatively(_future_spans(record, axis))]
     return MonitorRow(
@@ -92,19 +92,19 @@ async def _read_row(
         name=monitor.name,
         past=merge_spans(_past_spans(reports, axis), origin=axis.since, step=axis.step),
         ahead=merge_spans(ahead, origin=axis.since, step=axis.step),
-        down=await _read_down_times(store, record, axis),
+        row=row,
         reports_since=reports[-1].at if is_cut else None,
     )
 
 
-async def _read_back[Entry](
-    read_newest: Callable[[int], Awaitable[Sequence[Entry]]], is_too_old: Callable[[Entry], bool]
-) -> Sequence[Entry]:
-    """Read a history back to the axis's start, at a cost that older entries do not raise."""
+async def _read_back(
+    store: MonitorDefinitionStore, monitor_id: str, since: Millis
+) -> Sequence[Report]:
+    """Read reports back to an instant, at a cost that older ones do not raise."""
     limit = _FIRST_LIMIT
     while True:
-        found = await read_newest(limit)
-        if len(found) < limit or limit == MAX_REPORTS or is_too_old(found[-1]):
+        found = await store.list_reports(monitor_id, limit=limit)
+        if len(found) < limit or limit == MAX_REPORTS or found[-1].at < since:
             return found
         limit = min(2 * limit, MAX_REPORTS)
 
@@ -136,23 +136,3 @@ def _future_spans(record: MonitorWithState, axis: TimeAxis) -> Iterator[Span]:
         yield from group_fires_into_spans(
             schedule, since=since, until=axis.until, origin=axis.since, step=axis.step
         )
-
-
-async def _read_down_times(
-    store: MonitorDefinitionStore, record: MonitorWithState, axis: TimeAxis
-) -> Sequence[tuple[Millis, Millis]]:
-    """Go back from the present health through its changes."""
-    changes = [(record.state.since, record.state.health)]
-    if record.state.since > axis.since:
-        stored = await _read_back(
-            lambda limit: store.list_transitions(record.monitor.id, limit=limit),
-            lambda change: change[1].at < axis.since,
-        )
-        changes = [(change.at, change.health) for _, change in stored]
-    found, end = [], axis.now
-    for at, health in changes:
-        since, until = max(at, axis.since), min(end, axis.until)
-        if health is Health.DOWN and since <= until:
-            found.append((since, until))
-        end = at
-    return found[::-1]

@@ -1,12 +1,16 @@
-"""The rows of the timeline: one per job, with its past and upcoming runs."""
+"""The rows of the timeline: those of the period report, and jobs that only have upcoming runs."""
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol, TypeAlias
 
 from tocsin.domain.executions.model import State, fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.period_report.model import Mark, Row
+from tocsin.domain.periods.state import Status
 from tocsin.domain.stats.timeline_spans import Span, group_fires_into_spans, merge_spans
 from tocsin.pacing import cooperatively
 from tocsin.store.port import BucketCount, ExecutionStore, MaintenanceStore, ScheduledJobList
@@ -20,6 +24,14 @@ COUNT_BUDGET = 500_000
 
 _OTHERS = (State.FAILED, State.SKIPPED, State.CANCELLED, State.CLAIMED, State.PENDING)
 """All states but success, which is derived by subtraction."""
+
+_STATES = {
+    Status.DONE: State.SUCCEEDED,
+    Status.NOT_DONE: State.FAILED,
+    Status.CHECK: State.FAILED,
+    Status.SKIPPED: State.SKIPPED,
+    Status.IN_PROGRESS: State.CLAIMED,
+}
 
 
 class _Store(ExecutionStore, MaintenanceStore, Protocol): ...
@@ -47,25 +59,26 @@ class TimeAxis:
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TimelineRow:
-    """The timeline of one job."""
+    """The timeline of one job, or of the one-off jobs that share a row of the report."""
 
-    job: Job
+    job: Job | None
+    row: Row | None
     past: Sequence[Span]
-    ahead: Sequence[Span]
+    ahead: Sequence[Span] = ()
     successes_since: Millis | None = None
     """Set if successes before this time, which is on the axis or later, were deleted."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TimelineRows:
-    """The timeline rows of jobs that fire in a time range: failed jobs first, then by name."""
+    """The timeline rows of jobs: in the order of the report, and then by name."""
 
     axis: TimeAxis
     items: Sequence[TimelineRow]
     total: int
     """The number of lanes before the limit."""
     left_out: int
-    """The number of jobs not examined."""
+    """The number of jobs whose upcoming runs were not examined."""
 
 
 _Counts: TypeAlias = dict[tuple[str, Millis], tuple[BucketCount, bool]]
@@ -73,38 +86,56 @@ _Counts: TypeAlias = dict[tuple[str, Millis], tuple[BucketCount, bool]]
 
 
 async def read_timeline_rows(
-    store: _Store, scheduled: ScheduledJobList, axis: TimeAxis, limit: int
+    store: _Store, rows: Sequence[Row], scheduled: ScheduledJobList, axis: TimeAxis, limit: int
 ) -> TimelineRows:
-    """Build the timeline rows of up to ``limit`` jobs that fire in the axis's time range."""
-    jobs = {job.id: job for job, _ in scheduled.jobs}
-    end = min(axis.until, axis.now + 1)
-    ran: set[str] = set()
-    failed: set[str] = set()
-    if axis.since < end:
-        ran = await store.jobs_with_executions(list(jobs), since=axis.since, until=end)
-        failed = await store.jobs_with_executions(
-            list(ran), since=axis.since, until=end, state=State.FAILED
-        )
-    found = ran | await _upcoming_job_ids(scheduled, axis)
-    order = sorted(found, key=lambda job_id: (job_id not in failed, jobs[job_id].name, job_id))
-    shown = order[:limit]
-    past = await _past_spans(store, [job_id for job_id in shown if job_id in ran], axis, end)
-    deleted = await store.find_deleted_successes(shown, axis.since)
-    lanes = []
+    """Build up to ``limit`` lanes: for the report's ``rows``, then for jobs that will fire."""
+    found: list[tuple[Job | None, Row | None]] = [
+        (row.subject, row) for row in rows if not isinstance(row.subject, Monitor)
+    ]
+    upcoming = await _upcoming_job_ids(scheduled, axis) - {job.id for job, _ in found if job}
+    others = (job for job, _ in scheduled.jobs if job.id in upcoming)
+    found += ((job, None) for job in sorted(others, key=lambda job: (job.name, job.id)))
+    shown = {job.id: row for job, row in found[:limit] if job}
+    ran = {job_id: row for job_id, row in shown.items() if row}
+    past = await _past_spans(store, ran, axis, min(axis.until, axis.now + 1)) if ran else {}
+    deleted = await store.find_deleted_successes(list(shown), axis.since)
     with_timer = {job.id for job, fire_at in scheduled.jobs if fire_at is not None}
-    async for job_id in cooperatively(shown):
-        ahead = _future_spans(jobs[job_id], axis) if job_id in with_timer else ()
-        lanes.append(
-            TimelineRow(
-                job=jobs[job_id],
-                past=past.get(job_id, ()),
-                ahead=ahead,
-                successes_since=deleted.get(job_id),
-            )
-        )
+    lanes = []
+    async for job, row in cooperatively(found[:limit]):
+        if job is None:
+            lanes.append(TimelineRow(job=None, row=row, past=_draw_marks(row, axis)))
+            continue
+        ahead = _future_spans(job, axis) if job.id in with_timer else ()
+        own, since = past.get(job.id, ()), deleted.get(job.id)
+        lanes.append(TimelineRow(job=job, row=row, past=own, ahead=ahead, successes_since=since))
     return TimelineRows(
         axis=axis, items=lanes, total=len(found), left_out=scheduled.total - len(scheduled.jobs)
     )
+
+
+def _group_by_step(marks: Iterable[Mark], axis: TimeAxis) -> dict[Millis, list[Mark]]:
+    steps: dict[Millis, list[Mark]] = {}
+    for mark in sorted(marks, key=lambda mark: mark.time):
+        steps.setdefault(mark.time - (mark.time - axis.since) % axis.step, []).append(mark)
+    return steps
+
+
+def _add_late_starts(span: Span, marks: Sequence[Mark]) -> Span:
+    starts = [mark.verdict.started_at for mark in marks if mark.verdict.started_at]
+    return replace(span, late=len(starts), started_at=starts[0]) if starts else span
+
+
+def _draw_marks(row: Row | None, axis: TimeAxis) -> Sequence[Span]:
+    """Return the spans of one-off jobs, whose runs the report has listed."""
+    spans = []
+    for start, marks in _group_by_step(row.marks if row else (), axis).items():
+        states = [_STATES[mark.verdict.status] for mark in marks]
+        first, end = marks[0].time, min(start + axis.step, axis.until, axis.now + 1)
+        until = first if len(marks) == 1 else end
+        span = Span(since=first, until=until, count=len(marks), states=Counter(states))
+        worst = marks[states.index(span.worst_state or states[0])]
+        spans.append(_add_late_starts(replace(span, execution_id=worst.run_id), marks))
+    return merge_spans(spans, origin=axis.since, step=axis.step)
 
 
 async def _upcoming_job_ids(scheduled: ScheduledJobList, axis: TimeAxis) -> set[str]:
@@ -135,10 +166,11 @@ def _future_spans(job: Job, axis: TimeAxis) -> Sequence[Span]:
 
 
 async def _past_spans(
-    store: ExecutionStore, job_ids: Sequence[str], axis: TimeAxis, end: Millis
+    store: ExecutionStore, rows: Mapping[str, Row], axis: TimeAxis, end: Millis
 ) -> dict[str, Sequence[Span]]:
     """Return each job's past executions, grouped into the bars that the timeline draws."""
-    counter = _ExecutionCounter(store, axis.past_step_starts, end)
+    counter, job_ids = _ExecutionCounter(store, axis.past_step_starts, end), list(rows)
+    late = {job_id: _group_by_step(row.marks, axis) for job_id, row in rows.items()}
     totals = await counter.count(job_ids)
     others: dict[State, _Counts] = {}
     for state in _OTHERS:
@@ -154,7 +186,7 @@ async def _past_spans(
             if (job_id, start) in counts
         }
         span = _build_span(total, more, of_step, min(end, start + axis.step))
-        steps.setdefault(job_id, []).append(span)
+        steps.setdefault(job_id, []).append(_add_late_starts(span, late[job_id].get(start, ())))
     return {
         job_id: merge_spans(spans, origin=axis.since, step=axis.step)
         for job_id, spans in steps.items()

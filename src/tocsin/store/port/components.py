@@ -21,28 +21,6 @@ class StoredProblems:
     """See ``Observation.incident_ends``."""
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class MisfireCounts:
-    """The number of scheduled times that were skipped as misfires."""
-
-    by_namespace: Mapping[str, Mapping[str, int]]
-    """By namespace and the name of the job."""
-    is_partial: bool
-    """Whether the limit was reached."""
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class LateRuns:
-    """The scheduled runs that were due during an outage, and were not skipped."""
-
-    by_namespace: Mapping[str, Mapping[str, int]]
-    """Their number, by namespace and the name of the job."""
-    first_due: Mapping[tuple[str, str], Millis]
-    """When the oldest of each of those jobs was due."""
-    is_partial: bool
-    """Whether the limit was reached."""
-
-
 class ComponentStore(Protocol):
     """Storage for the open problems of components."""
 
@@ -64,21 +42,8 @@ class ComponentStore(Protocol):
         that are down in an incident. Jobs without such a run are omitted.
         """
 
-    async def count_misfires(
-        self, since: Millis, until: Millis, *, limit: int, omit_made_up: bool
-    ) -> MisfireCounts:
-        """Count the misfires of the first ``limit`` records that begin in ``[since, until)``.
-
-        Jobs that have alerted by themselves are left out: those in an incident that opened after
-        ``since``, and those with undone work from that misfire on. With ``omit_made_up``, so
-        are those whose policy ``latest`` has planned a later run, unless the limit is reached.
-        """
-
-    async def count_late_runs(self, since: Millis, until: Millis, *, limit: int) -> LateRuns:
-        """Count the first ``limit`` scheduled runs that were due in ``[since, until)``.
-
-        Runs that were skipped or cancelled, or that had ended by ``until``, are left out.
-        """
+    async def find_alerted_jobs(self, job_ids: Collection[str], since: Millis) -> set[str]:
+        """Return those of some jobs that are in an incident which opened at or after an instant."""
 
     async def list_expiring_keys(self, *, until: Millis, used_since: Millis) -> Sequence[ApiKey]:
         """List by id the unrevoked keys that expire by ``until`` and were used since an instant."""

@@ -10,6 +10,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.period_report.model import ReportQuery, Rows
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.reader import PeriodReader
@@ -88,6 +89,9 @@ class PeriodStore(PeriodReaderStore, Protocol):
         A period that is marked as done counts as a success for its job's health and children.
         Raises the errors of ``domain.periods.marking``, and then changes nothing.
         """
+
+    async def read_report_rows(self, query: ReportQuery, *, now: Millis) -> Rows:
+        """Count the periods of a past range from one snapshot, as ``period_report`` describes."""
 
     async def list_undone(self, query: UndoneQuery, *, now: Millis) -> UndonePage:
         """Return a page of the list. A period stays on it while a run repeats it."""

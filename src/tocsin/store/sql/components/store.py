@@ -9,10 +9,10 @@ from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.components.lost_nodes import LostNode
 from tocsin.domain.components.tracking import ProblemChanges
 from tocsin.domain.instant import Millis
-from tocsin.store.port.components import ComponentStore, LateRuns, MisfireCounts, StoredProblems
+from tocsin.store.port.components import ComponentStore, StoredProblems
 from tocsin.store.sql.access.rows import key_from_row
 from tocsin.store.sql.access.tables import api_keys
-from tocsin.store.sql.alerts.misfires import count_late_runs, count_misfires, list_drops
+from tocsin.store.sql.alerts.misfires import find_alerted_jobs, list_drops
 from tocsin.store.sql.alerts.monitor_problems import find_monitors_by_name
 from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
@@ -35,25 +35,10 @@ _ALL = select(component_problems, last_incident_end(component_problems.c.id).lab
 class SqlComponents(StoreBase, ComponentStore):
     """The SQL implementation of ``ComponentStore``."""
 
+    find_alerted_jobs = read_method(find_alerted_jobs)
     list_drops = read_method(list_drops)
     find_monitors_by_name = read_method(find_monitors_by_name)
     list_lost_nodes = read_method(lost_nodes.list_lost_nodes)
-
-    @override
-    @read_transaction
-    def count_misfires(
-        self, conn: Connection, since: Millis, until: Millis, *, limit: int, omit_made_up: bool
-    ) -> MisfireCounts:
-        return count_misfires(
-            conn, self._cache, since, until, limit=limit, omit_made_up=omit_made_up
-        )
-
-    @override
-    @read_transaction
-    def count_late_runs(
-        self, conn: Connection, since: Millis, until: Millis, *, limit: int
-    ) -> LateRuns:
-        return count_late_runs(conn, since, until, limit=limit)
 
     @override
     @read_transaction

@@ -78,6 +78,7 @@ _OF_PERIODS = union_all(
     _RERUNS.where(_run.original_fire_time.is_(None)),  # The retries of 0.1.0.
 )
 _WHOLE = select(executions).where(in_ids(_run.id))
+_BY_ID = _RUNS.where(in_ids(_run.id))
 _FIRST_BY_ID = _RUNS.where(in_ids(_run.id), *_IS_FIRST)
 _RERUNS_OF_JOBS = _RUNS.where(in_ids(_run.job_id), *_IS_RERUN)
 _RECENT_RERUNS = union_all(
@@ -199,6 +200,13 @@ def load_whole_runs(conn: Connection, ids: Collection[str]) -> list[Execution]:
     """Load runs by id, with the attempts that the other queries omit from a success."""
     return [
         run for part in sorted_chunks(ids) for run in _decode(conn.execute(_WHOLE, {"ids": part}))
+    ]
+
+
+def load_light_runs(conn: Connection, ids: Collection[str]) -> list[Execution]:
+    """Load runs by id as a period has them: without a body, and a success without its attempts."""
+    return [
+        run for part in sorted_chunks(ids) for run in _decode(conn.execute(_BY_ID, {"ids": part}))
     ]
 
 

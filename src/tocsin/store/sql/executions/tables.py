@@ -26,6 +26,8 @@ UNSUCCESSFUL = "finished_at IS NOT NULL AND state <> 'succeeded'"
 """Matches failed, cancelled and skipped executions, which are rare but often queried."""
 RERUN = "original_fire_time IS NOT NULL OR retry_of IS NOT NULL"
 """Matches the runs for an earlier period."""
+UNUSUAL_SUCCESS = "state = 'succeeded' AND (\"trigger\" <> 'schedule' OR finished_at > due + 60000)"
+"""Matches the successes that were triggered, or that may have started over a minute late."""
 
 
 executions = Table(
@@ -89,6 +91,7 @@ partial_index(
 partial_index(
     "executions_reruns", executions.c.job_id, executions.c.original_fire_time, where=RERUN
 )
+partial_index("executions_unusual", executions.c.id, where=UNUSUAL_SUCCESS)
 
 # A row is added when the job's first run with a window is claimed. It outlives the history.
 job_windows = Table(

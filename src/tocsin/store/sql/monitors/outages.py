@@ -38,6 +38,11 @@ def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
     return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)
 
 
+def load_outages_since(conn: Connection, since: Millis) -> list[Outage]:
+    """Load the outages that ended at or after an instant, oldest first."""
+    return load_outages(conn, _OUTAGES.where(outage_ended_since(since)).limit(10_000))[::-1]
+
+
 def load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
     """Load outages of Tocsin; by default the last 100."""
     return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(which)]

@@ -50,7 +50,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change, note_report
 from tocsin.store.sql.monitors.definitions import write_monitor
 from tocsin.store.sql.monitors.listing import count_monitors, list_monitors
-from tocsin.store.sql.monitors.outages import _OUTAGES, load_outages, outage_ended_since
+from tocsin.store.sql.monitors.outages import load_outages, load_outages_since
 from tocsin.store.sql.monitors.reports import (
     add_reports,
     add_transitions,
@@ -346,7 +346,7 @@ class SqlMonitors(StoreBase, MonitorStore):
     @override
     @read_transaction
     def outages(self, conn: Connection, since: Millis) -> Sequence[Outage]:
-        return load_outages(conn, _OUTAGES.where(outage_ended_since(since)).limit(10_000))[::-1]
+        return load_outages_since(conn, since)
 
     list_reports = read_method(list_reports)
     load_report_body = read_method(load_report_body)

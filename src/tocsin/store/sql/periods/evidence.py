@@ -267,6 +267,7 @@ def _add_causes_of_missing_runs(
             unplanned=key.is_regular and key.time in unplanned,
             expired=key.time < known_from,
             rescheduled=evidence[key].rescheduled or key.time in rescheduled,
+            is_paused=bool(during),
             paused_by_rule=any(pause.by_rule for pause in during),
             owed_since=_find_owed(during),
         )

@@ -15,7 +15,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.monitors.state import Outage
+from tocsin.domain.monitors.state import Outage, find_outage_at
 from tocsin.domain.periods.bulk_pauses import BULK_PAUSE_FORMAT, is_bulk_pause
 from tocsin.domain.periods.doubts import add_doubts
 from tocsin.domain.periods.hosts import add_hosts
@@ -138,6 +138,10 @@ class SqlPeriodReader(PeriodReader):
         return self._summarize(job.id).has_unfinished_runs
 
     @override
+    def may_have_windows(self, job: Job) -> bool:
+        return job.spec.target.uses_since or self._summarize(job.id).has_windows
+
+    @override
     def may_have_later_work(self, job: Job, time: Millis) -> bool:
         summary = self._summarize(job.id)
         return summary.has_marks or summary.latest_run > time
@@ -178,6 +182,8 @@ class SqlPeriodReader(PeriodReader):
                 zone := find_former_timezone(job, self.list_past_schedules(job), key.time)
             ):
                 periods[key] = replace(period, former_timezone=zone)
+            if period.was_dropped_by_outage:
+                periods[key] = replace(periods[key], outage=find_outage_at(self._outages, key.time))
         return periods
 
     def _is_tracked(self, job: Job, key: PeriodKey) -> bool:
@@ -360,10 +366,12 @@ class SqlPeriodReader(PeriodReader):
         self._parents |= {**dict.fromkeys(ids, ()), **self._links.load(ids)}
 
     @override
-    def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
+    def preload_periods(
+        self, periods: Iterable[tuple[str, PeriodKey]], *, since: Millis | None = None
+    ) -> None:
         keys = defaultdict(set)
         for job_id, key in periods:
-            if key.time > self.now - DAY:
+            if key.time > (self.now - DAY if since is None else since):
                 keys[job_id].add(key)
         for job_id, runs in load_runs_of_jobs(self._conn, keys).items():
             self._runs[job_id] = keys[job_id], runs

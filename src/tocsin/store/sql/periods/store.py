@@ -8,6 +8,7 @@ from sqlalchemy import Connection, delete, select
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
+from tocsin.domain.period_report.model import ReportQuery, Rows
 from tocsin.domain.periods.held_work import select_held
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
@@ -27,6 +28,7 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.nodes.formats import load_upgrade_time
+from tocsin.store.sql.period_report.rows import read_report_rows
 from tocsin.store.sql.periods import entries
 from tocsin.store.sql.periods.marks import list_jobs_with_held_work
 from tocsin.store.sql.periods.reader import SqlPeriodReader
@@ -43,6 +45,11 @@ class SqlPeriods(StoreBase, PeriodStore):
     @override
     async def read_periods[T](self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
         return await self._db.read(lambda conn: read(SqlPeriodReader(conn, self._cache, now)))
+
+    @override
+    @read_transaction
+    def read_report_rows(self, conn: Connection, query: ReportQuery, *, now: Millis) -> Rows:
+        return read_report_rows(conn, self._statements, self._cache, query, now)
 
     mark_periods = write_method(mark_periods)
     list_jobs_with_held_work = read_method(list_jobs_with_held_work)

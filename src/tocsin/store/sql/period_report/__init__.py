@@ -1,0 +1,1 @@
+"""Reading the period report from one snapshot."""

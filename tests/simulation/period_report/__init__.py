@@ -1,0 +1,1 @@
+"""The period report, on a real node whose clock skips idle time."""
