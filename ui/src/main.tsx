@@ -39,7 +39,7 @@ function render() {
     <StrictMode>
       <MantineProvider theme={theme} defaultColorScheme="auto">
         <QueryClientProvider client={client}>
-          <ModalsProvider>
+          <ModalsProvider modalProps={{ className: "question" }}>
             <RouterProvider key={basename} router={router} />
           </ModalsProvider>
         </QueryClientProvider>

@@ -13,6 +13,7 @@ from tocsin.domain.calls.proxy import ProxyRules
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.defaults import TIMEOUT
 from tocsin.domain.jobs.model import Misfire, MisfirePolicy
+from tocsin.domain.restart_advice import SCRIPT_ADVICE
 from tocsin.engine.options import EngineOptions
 from tocsin.node.listening import advertised_url, link_base
 from tocsin.node.memory import memory_limit
@@ -29,8 +30,11 @@ def egress_rules(settings: Settings, url: str, *, own: bool) -> EgressRules:
         deny=settings.egress_deny,
         ports=settings.egress_ports,
         own=urlsplit(url).netloc if own else "",
-        lacks_scripts=sys.platform == "linux" and not settings.runs_scripts,
     )
+
+
+def _advise_on_scripts(settings: Settings) -> str:
+    return SCRIPT_ADVICE if sys.platform == "linux" and not settings.runs_scripts else ""
 
 
 class _CachedHostCheck:
@@ -71,7 +75,7 @@ def job_defaults(settings: Settings, egress: EgressRules) -> JobDefaults:
         configured.append(TIMEOUT)
     return JobDefaults(
         check_host=_CachedHostCheck(egress),
-        script_advice=egress.find_missing_options().advise_on_script(),
+        script_advice=_advise_on_scripts(settings),
         require_extras=True,
         min_interval=settings.min_interval,
         timeout=settings.default_timeout or JobDefaults().timeout,
@@ -97,7 +101,6 @@ def http_client(settings: Settings, egress: EgressRules, version: str) -> HttpCl
 
 def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
     """Build the engine's limits and intervals."""
-    egress = egress_rules(settings, url, own=settings.demo)
     return EngineOptions(
         node_name=settings.node_name,
         address=advertised_url(settings, url),
@@ -118,7 +121,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
         audit_retention=settings.audit_retention,
         monitor_retention=settings.monitor_retention,
         has_runner=settings.has_runner,
-        script_advice=egress.find_missing_options().advise_on_script(),
+        script_advice=_advise_on_scripts(settings),
         public_url=link_base(settings, url),
         timezone=settings.alert_timezone,
         retention_interval=settings.retention_interval,

@@ -85,7 +85,7 @@ async def test_a_trigger_for_a_day_whose_run_is_still_to_come_says_so(site):
     await site.job("pay", schedule=PAYDAY)
     await site.go("17T12:00")
     (error,) = (await trigger(site, "2027-01-16", 422))["errors"]
-    assert "was moved to 2027-01-18T07:00:00+00:00, which is in the future" in error["message"]
+    assert "was moved to 2027-01-18 07:00 UTC, which is in the future" in error["message"]
     assert await site.runs("pay") == []
 
 

@@ -35,4 +35,4 @@ def test_after_a_restart_the_log_names_each_missing_option_once(node, receiver):
     assert wait["level"] == refusal["level"] == "error"  # `make run` shows no lower level.
     assert wait["job"] == "script"
     assert "--run-commands" in wait["remedy"]
-    assert f"needs only 127.0.0.1:{receiver.port}" in refusal["reason"]
+    assert f"--egress-allow 127.0.0.1:{receiver.port}" in refusal["reason"]

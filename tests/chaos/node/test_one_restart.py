@@ -1,5 +1,6 @@
-"""The first refusal of a local address or a script has every option of the first hour."""
+"""The refusal of a local address or a script has the smallest option that allows it."""
 
+import re
 import shlex
 
 import pytest
@@ -9,7 +10,6 @@ from tests.support.processes.process import wait_until
 pytestmark = [pytest.mark.slow, pytest.mark.needs("linux")]
 
 DEFAULT = {"TOCSIN_EGRESS_ALLOW": ""}
-ADDRESSES = "--egress-allow 127.0.0.1,::1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16"
 SCRIPT = {"command": "true", "shell": "/bin/sh", "runner": ["server"]}
 
 
@@ -30,7 +30,7 @@ def refuse_url(server, url):
     return problem["message"]
 
 
-def test_every_refusal_has_the_line_with_which_everything_works(node, receiver):
+def test_every_refusal_has_only_the_option_that_it_needs(node, receiver):
     before = node().start()
     before.post("/jobs", {"name": "call", "target": {"url": receiver.url()}})
     before.terminate()
@@ -49,29 +49,24 @@ def test_every_refusal_has_the_line_with_which_everything_works(node, receiver):
         ("the server runs no scripts.", server.get("/runners")["server_refusal"]),
         ("and allows free-form commands.", finish(server, "script")["error"]),
     ]
-    for sentence, refusal in refusals:
-        first, *_, line = refusal.splitlines()
-        assert first.endswith(sentence)
-        assert line == f"{ADDRESSES} --run-commands"
-        assert "any job can call any service there" in refusal
-        assert "read the database and master key" in refusal
+    address = f"--egress-allow 127.0.0.1:{receiver.port}"
+    advice = 3 * [(address, "any job can then call")]
+    advice += 3 * [("--run-commands", "read the database and master key")]
+    for (sentence, refusal), (option, risk) in zip(refusals, advice, strict=True):
+        first, explanation, line = refusal.splitlines()
+        assert (first.endswith(sentence), risk in explanation, line) == (True, True, option)
     assert finish(server, "call")["latest_attempt"]["cause"] == blocked
     assert receiver.count() == 0
     server.terminate()
 
-    server = node(database=before.database, env=DEFAULT, options=shlex.split(line)).start()
+    options = [*shlex.split(address), "--run-commands"]
+    server = node(database=before.database, env=DEFAULT, options=options).start()
     wait_until(
         lambda: [r for r in server.get("/runners")["items"] if r["free_form"]], "it connects"
     )
     assert server.get("/runners")["server_refusal"] is None
     assert server.post("/channels/ops/test", expect=200)["error"] is None
     assert {finish(server, name)["state"] for name in ("call", "script")} == {"succeeded"}
-
-
-def test_the_line_leaves_out_what_the_server_has(node, receiver):
-    server = node(env=DEFAULT, options=["--run-commands"]).start()
-    refusal = refuse_url(server, receiver.url())
-    assert (refusal.splitlines()[-1], "Scripts" in refusal) == (ADDRESSES, False)
 
 
 def test_only_who_could_use_the_servers_runner_is_told_of_its_options(node):
@@ -94,5 +89,5 @@ def test_saving_a_channel_with_a_local_address_warns_in_one_line(node, receiver)
         warning = response.headers["Tocsin-Warning"]
         assert response.status_code == 201
         assert warning.startswith("its address may not be called: it is on the server's own")
-        assert warning.endswith(f": {ADDRESSES} --run-commands")
+        assert re.search(rf": --egress-allow \S+:{receiver.port}$", warning)
     assert receiver.count() == 0

@@ -233,7 +233,7 @@ def test_neither_the_demonstration_nor_the_older_switch_starts_a_runner(tmp_path
     with closing(Tocsin(tmp_path, options=["--demo", "--runner-allow-any-command"])) as node:
         node.start()
         warning = node.post("/jobs", {"target": SCRIPT})["warning"]
-        assert warning.endswith(" --run-commands")
+        assert warning.endswith("--run-commands")
         assert not node.get("/runners")["items"]
         assert not (tmp_path / "tocsin-runner").exists()
 

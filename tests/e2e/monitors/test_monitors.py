@@ -225,6 +225,19 @@ def test_each_snippet_reports_when_it_is_pasted(
     expect(page.get_by_role("region", name="Recent runs").get_by_role("listitem")).to_have_count(10)
 
 
+@pytest.mark.needs("curl")
+def test_the_snippets_of_a_monitor_with_a_bound_send_the_output(visit, node, home):
+    node.post("/monitors", {"name": "rows", "schedule": {"every": "1h"}, "expect": ["rows>=1"]})
+    page = visit().open("/monitors/rows")
+    for label in ("crontab", "Kubernetes", "Python", "TypeScript"):
+        text = snippet_of(page, label).replace("/path/to/command", "echo rows=5")
+        text = text.replace("await main()", "'rows=5'").replace("main()", "'rows=5'")
+        before = len(node.get("/monitors/rows/reports")["items"])
+        run_snippet(label, text, home, fails=False)
+        assert len(node.get("/monitors/rows/reports")["items"]) == before + 2, text
+        assert node.get("/monitors/rows")["health"] == "up", text
+
+
 def snippet_of(page: Page, label: str) -> str:
     """What is to be copied."""
     page.get_by_role("radio", name=label).check(force=True)

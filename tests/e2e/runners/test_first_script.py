@@ -97,7 +97,7 @@ def test_the_editor_says_what_helps_if_nothing_can_run_a_script(visit, node):
     expect(note).to_contain_text("Nothing can run this script yet.")
     expect(note.get_by_role("region")).to_have_text(
         [
-            re.compile(r"^--egress-allow \S+ --run-commands$"),
+            "--run-commands",
             "sudo tocsin runner setup --allow-any-command",
         ]
     )

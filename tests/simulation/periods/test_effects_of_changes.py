@@ -57,8 +57,8 @@ async def test_a_file_warns_of_a_second_payday(site, route):
     await add_payroll(site, 22)
     steps, _ = await apply(site, site.definition("pay", **on(25)), route=route)
     assert steps["pay"]["warning"] == (
-        "the job was due this month at 2027-01-22T02:00:00+00:00, "
-        "so it will not run at 2027-01-25T02:00:00+00:00 by itself; to skip that run after this "
+        "the job was due this month at 2027-01-22 02:00 UTC, "
+        "so it will not run at 2027-01-25 02:00 UTC by itself; to skip that run after this "
         "change, use `tocsin jobs mark pay skipped 2027-01-25T02:00:00+00:00 --downstream`; "
         "to let it start, use `tocsin jobs unskip pay`"
     )

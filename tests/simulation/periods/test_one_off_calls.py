@@ -218,6 +218,6 @@ async def test_moving_a_refund_between_its_retries_says_that_it_was_attempted(si
     await fail_refund(site, 503, retry={"max_attempts": 3, "initial": "1h", "max": "1h"}, **EVERY)
     await site.edit("refund", schedule=once_at(LATER))
     assert site.warning == (
-        "this drops the remaining retries of the period 2027-01-12T10:00:00+00:00, which had "
+        "this drops the remaining retries of the period 2027-01-12 10:00 UTC, which had "
         "already been attempted"
     )

@@ -85,8 +85,8 @@ async def test_a_trigger_says_when_a_stated_retry_comes(site):
     waiting = await begin(site, "schedule", **STATED)
     await site.act("/jobs/mailing/trigger")
     assert site.warning == (
-        "no new run was created: the run for 2027-01-12T02:00:00+00:00 was waiting for its retry, "
-        "which comes at 2027-01-12T03:00:00+00:00; to start it now, use "
+        "no new run was created: the run for 2027-01-12 02:00 UTC was waiting for its retry, "
+        "which comes at 2027-01-12 03:00 UTC; to start it now, use "
         f"`tocsin runs retry {waiting['id']}`"
     )
     assert site.successes("mailing") == []

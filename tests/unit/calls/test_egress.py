@@ -1,6 +1,7 @@
 """The rules of the egress guard: which addresses, hosts and ports are reached."""
 
 import re
+import shlex
 
 import pytest
 
@@ -53,7 +54,7 @@ def test_a_non_public_address_is_forbidden_with_its_reason(address: str) -> None
 def test_the_reason_suggests_a_rule_for_this_destination_only(address: str, literal: bool) -> None:
     host = address.partition("%")[0] if literal else "app.internal"
     why = EgressRules().why_forbidden(host, 3000, address) or ""
-    named = re.search(r"needs only (\S+)\.", why)
+    named = re.search(r"\n--egress-allow '?([^'\s]+)'?$", why)
     if named is None:
         assert requires_network_rule(parse_address(address))
         return
@@ -71,7 +72,7 @@ def test_an_app_on_localhost_is_allowed_as_its_url_names_it() -> None:
         ("::1", "[::1]:3000"),
     ):
         why = EgressRules().why_host_forbidden(host, 3000) or ""
-        assert f"This call needs only {place}." in why
+        assert shlex.split(why.splitlines()[-1]) == ["--egress-allow", place]
         assert EgressRules.parse(allow=place).why_host_forbidden(host, 3000) is None
 
 
@@ -302,24 +303,13 @@ def test_a_denied_name_leaves_other_names_alone():
 LOCAL = "127.0.0.1,::1,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16"
 
 
-@pytest.mark.parametrize(
-    ("settings", "address", "entries"),
-    [
-        ({}, "192.168.1.25", LOCAL),
-        ({}, "100.64.0.7", f"relay.lan:25,{LOCAL}"),
-        ({}, "fd12::1", f"relay.lan:25,{LOCAL}"),
-        ({"ports": "443"}, "192.168.1.25", f"relay.lan:25,{LOCAL}"),
-        ({"allow": "127.0.0.0/8,::1,172.0.0.0/8,db:5432"}, "10.0.0.1", "10.0.0.0/8,192.168.0.0/16"),
-        ({"deny": "172.16.0.0/12,::1"}, "10.0.0.1", "127.0.0.1,10.0.0.0/8,192.168.0.0/16"),
-    ],
-)
-def test_the_line_has_the_local_networks_that_are_missing(
-    settings: dict[str, str], address: str, entries: str
-) -> None:
+@pytest.mark.parametrize("address", ["192.168.1.25", "100.64.0.7", "fd12::1"])
+@pytest.mark.parametrize("settings", [{}, {"ports": "443"}, {"allow": "db:5432"}, {"deny": "::1"}])
+def test_the_line_has_only_the_refused_address(settings: dict[str, str], address: str) -> None:
     why = EgressRules.parse(**settings).why_forbidden("relay.lan", 25, address) or ""
-    assert why.splitlines()[-1] == f"--egress-allow {entries}"
-    assert ("Keep its present entries" in why, "db:5432" in why) == ("allow" in settings, False)
-    rules = EgressRules.parse(**settings | {"allow": entries})
+    assert why.splitlines()[-1] == "--egress-allow relay.lan:25"
+    assert ("the present entries" in why, "db:5432" in why) == ("allow" in settings, False)
+    rules = EgressRules.parse(**settings | {"allow": "relay.lan:25"})
     assert rules.why_forbidden("relay.lan", 25, address) is None
 
 
@@ -336,4 +326,4 @@ def test_nothing_suggests_or_opens_a_metadata_or_link_local_address(
 @pytest.mark.parametrize("host", ["a,b", "$(id)", "a b"])
 def test_a_host_cannot_add_words_to_the_line(host: str) -> None:
     why = EgressRules().why_forbidden(host, 80, "fd12::1") or ""
-    assert why.splitlines()[-1] == f"--egress-allow '[fd12::1]:80,{LOCAL}'"
+    assert why.splitlines()[-1] == "--egress-allow '[fd12::1]:80'"

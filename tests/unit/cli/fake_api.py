@@ -278,5 +278,5 @@ def without_problems(api: FakeApi) -> None:
     """Answer what ``tocsin status`` asks as a server on which nothing has happened."""
     for path in ("/attention:summary", "/attention", "/stats", "/cluster", "/alerting", "/restore"):
         api.on("GET", path, {})
-    for path in ("/jobs:count", "/monitors:count", "/undone", "/executions"):
+    for path in ("/jobs:count", "/monitors:count", "/undone", "/executions", "/timeline/report"):
         api.on("GET", path, {"items": [], "total": 0})

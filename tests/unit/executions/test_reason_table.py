@@ -36,29 +36,30 @@ COLUMNS = {
     "t": "domain/wording/runs.py _HANDLER_SKIPS",  # A failed run has other words for its handler.
     "u": "domain/runners/rolling_runs.py _STOPS",  # A stopped rolling run has other words for it.
     "v": "domain/periods/later_results.py ROUTINE_SKIPS",  # A child needs no run for that time.
-    "w": "store/sql/alerts/misfires.py _LEFT_OUT",  # An earlier misfire is no news.
+    "w": "domain/period_report/jobs.py JobCounter",  # Its skipped times are alike for all jobs.
+    "x": "domain/wording/period_report.py WHY_WORDS",  # The report has other words for it.
 }
 
 TABLE = """
-                a b c d e f g h i j k l m n o p q r s t u v w
-misfire         . x x . . x . . . . . . . . . . . x x . . x .
-overlap         . . . . . . . . . x x . . . . . x x x . . x x
-queue_full      . . . . . . . x . . x . . . . . x x x . . . .
-paused          x . x . x . . . . . . x . x x x . x x x x . .
-deleted         x . x . . . . . . . . x . . x x . x x x . . .
-retired         x . x . . . . . . . . x . . . . . x x . . . .
-changed         x . . . . . . . . . . x . x . x x x x x x . .
-replaced        . . . . . x . . . x . . x . . . x x x . . . .
-requested       x . . x . . . . x . . . x . . . x x x x . . .
-purged          x . x . x . . . . . . x . . . . . x x . . . .
-expired         . x . . . x x x . . . . . . . . x x x . . . .
-lost            . . . . . x . . . . . . . . . . . . x . . . .
-upstream        . x . . . x x x . . . . . . . . . . x . . . .
-parent_skipped  . . x . . x . x . . . . . . . . x x x . . x x
-not_needed      x . . x x . . . x . . x . . . . . x x . . . .
-superseded      x . x . . . . . . . . x . . x . . x x . . . .
-restored        x . x . . . . . . . . . . . . . . x x . . . .
-unknown_outcome x . x . . . . . . . . . . . . . . x x . . . .
+                a b c d e f g h i j k l m n o p q r s t u v w x
+misfire         . x x . . x . . . . . . . . . . . x x . . x x .
+overlap         . . . . . . . . . x x . . . . . x x x . . x . .
+queue_full      . . . . . . . x . . x . . . . . x x x . . . . .
+paused          x . x . x . . . . . . x . x x x . x x x x . . x
+deleted         x . x . . . . . . . . x . . x x . x x x . . . .
+retired         x . x . . . . . . . . x . . . . . x x . . . . .
+changed         x . . . . . . . . . . x . x . x x x x x x . . .
+replaced        . . . . . x . . . x . . x . . . x x x . . . . .
+requested       x . . x . . . . x . . . x . . . x x x x . . . x
+purged          x . x . x . . . . . . x . . . . . x x . . . . .
+expired         . x . . . x x x . . . . . . . . x x x . . . . .
+lost            . . . . . x . . . . . . . . . . . . x . . . . .
+upstream        . x . . . x x x . . . . . . . . . . x . . . . .
+parent_skipped  . . x . . x . x . . . . . . . . x x x . . x . .
+not_needed      x . . x x . . . x . . x . . . . . x x . . . . .
+superseded      x . x . . . . . . . . x . . x . . x x . . . . .
+restored        x . x . . . . . . . . . . . . . . x x . . . x x
+unknown_outcome x . x . . . . . . . . . . . . . . x x . . . . .
 """
 HEADER, *LINES = (line.split() for line in TABLE.strip().splitlines())
 ROWS = {reason: dict(zip(HEADER, marks, strict=True)) for reason, *marks in LINES}

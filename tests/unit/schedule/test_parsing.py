@@ -367,8 +367,8 @@ class TestOtherSchedulers:
             (
                 "0 0 9 ? * 2-6",
                 "means different things to other schedulers: for Quartz write 0 9 * * MON-FRI "
-                "(next at 2026-06-02T09:00:00+02:00); for Spring write 0 9 * * TUE-SAT "
-                "(next at 2026-06-02T09:00:00+02:00)",
+                "(next at 2026-06-02 09:00 CEST); for Spring write 0 9 * * TUE-SAT "
+                "(next at 2026-06-02 09:00 CEST)",
             ),
             (
                 "0 0 9 L-3 JAN,JUL ? 2150",
@@ -399,8 +399,8 @@ class TestOtherSchedulers:
     def test_the_next_fire_of_a_reading_lies_in_its_years(self) -> None:
         _, _, message = only_problem({"cron": "0 0 9 * * 2 2028"})
         assert "2028-12-31" in message
-        assert "(next at 2028-01-03T09:00:00+00:00)" in message  # a Monday
-        assert "(next at 2028-01-04T09:00:00+00:00)" in message
+        assert "(next at 2028-01-03 09:00 UTC)" in message  # a Monday
+        assert "(next at 2028-01-04 09:00 UTC)" in message
 
 
 class TestAtGrace:

@@ -1,6 +1,7 @@
-import { MultiSelect, NativeSelect, TagsInput, TextInput } from "@mantine/core";
+import { MultiSelect, NativeSelect, TextInput } from "@mantine/core";
 import type { KeyOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { TagsField } from "../components/KnownTags";
 import { Advanced, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 import { ROLE_OF, type Role } from "../lib/permissions";
@@ -84,7 +85,8 @@ export function KeyForm({ onCreated }: { onCreated: (key: CreatedKey) => void })
               data={Object.keys(ROLE_OF)}
               {...editor.list("actions", 12)}
             />
-            <TagsInput
+            <TagsField
+              selects
               label="Tags"
               description="Limits the key to jobs and monitors with one of these tags."
               acceptValueOnBlur

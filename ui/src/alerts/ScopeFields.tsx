@@ -1,5 +1,6 @@
 import { NativeSelect, TagsInput } from "@mantine/core";
 import type { ScopeOut, SubjectKind } from "../api/schema";
+import { TagsField } from "../components/KnownTags";
 import { errorsAt } from "../lib/form";
 
 type Errors = readonly { field: string; message: string }[];
@@ -47,7 +48,8 @@ export function ScopeFields({
           everything?.onChange(choice === "");
         }}
       />
-      <TagsInput
+      <TagsField
+        selects
         style={{ gridColumn: "span 4" }}
         label="Tags"
         description={`${optional}Matches any of them.`}

@@ -85,7 +85,7 @@ it("suggests an unused name", () => {
   expect(unusedChannelName("email", ["email", "email-2"])).toBe("email-3");
 });
 
-it("makes a new channel receive alerts, also beside other channels", () => {
+it("makes only the first channel a default one", () => {
   const kind = { kind: "email", title: "Email", settings: [], unavailable: null };
-  expect(newChannel(kind, ["demo"]).default).toBe(true);
+  expect([[], ["ops"]].map((taken) => newChannel(kind, taken).default)).toEqual([true, false]);
 });

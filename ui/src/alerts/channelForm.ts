@@ -138,7 +138,7 @@ export function newChannel(kind: ChannelKindOut, taken: readonly string[]): Chan
     name: unusedChannelName(kind.kind, taken),
     settings,
     enabled: true,
-    default: true,
+    default: taken.length === 0,
   };
 }
 

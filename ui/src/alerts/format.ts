@@ -84,7 +84,7 @@ export function formatDowntime(incident: IncidentOut, now: number): string {
 }
 
 /** Whether a job or monitor has work undone. A late or slow run has already started. */
-function lacksRun({ trouble, recovered_at, caused_by }: SubjectOut): boolean {
+export function lacksRun({ trouble, recovered_at, caused_by }: SubjectOut): boolean {
   return (
     !recovered_at && (trouble === "failed" || trouble === "missed" || Boolean(caused_by?.length))
   );

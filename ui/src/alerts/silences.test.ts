@@ -17,6 +17,7 @@ const NOW = Date.parse("2026-12-24T09:00:00Z");
 
 const silence = (overrides: Partial<SilenceOut>): SilenceOut => ({
   name: "nights",
+  quick: false,
   enabled: true,
   version: 1,
   created_at: "2026-12-24T00:00:00Z",

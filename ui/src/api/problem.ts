@@ -1,3 +1,4 @@
+import { forBrowser } from "../lib/browserAdvice";
 import { capitalize } from "../lib/text";
 import type { Problem } from "./schema";
 
@@ -41,7 +42,7 @@ export function isDenied(error: unknown): boolean {
 
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return forBrowser(error instanceof Error ? error.message : String(error));
 }
 
 /** The message of an error for a form with one input, without the name of the field. */

@@ -110,6 +110,15 @@ export function jobCountQuery() {
   });
 }
 
+/** The tags that are in use. */
+export function tagsQuery(kind: "job" | "monitor") {
+  return queryOptions({
+    queryKey: ["tags", kind],
+    queryFn: ({ signal }) =>
+      unwrap(api.GET("/api/v1/tags", { params: { query: { kind } }, signal })),
+  });
+}
+
 /** The jobs that are down, with their health. */
 export function downJobsQuery(query: Pick<JobQuery, "text" | "limit">) {
   return queryOptions({
@@ -337,6 +346,8 @@ export const jobMutations = {
   skip: (ref: string) => unwrap(api.POST("/api/v1/jobs/{ref}/skip", { params: { path: { ref } } })),
   unskip: (ref: string) =>
     unwrap(api.POST("/api/v1/jobs/{ref}/unskip", { params: { path: { ref } } })),
+  end: (ref: string) =>
+    unwrap(api.POST("/api/v1/jobs/{ref}/cancel", { params: { path: { ref } } })),
   remove: async (ref: string) => {
     await unwrapResponse(api.DELETE("/api/v1/jobs/{ref}", { params: { path: { ref } } }));
   },

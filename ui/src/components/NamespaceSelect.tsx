@@ -3,6 +3,7 @@ import { IconFolder } from "@tabler/icons-react";
 import { useLocation } from "react-router";
 import { useSession } from "../api/session";
 import { DEFAULT_NAMESPACE, switchNamespace } from "../lib/namespace";
+import { SEARCHABLE } from "./SearchSelect";
 
 /** Shows the namespace and switches to the same section of another. Hidden if only `default` exists. */
 export function NamespaceSelect() {
@@ -28,7 +29,7 @@ export function NamespaceSelect() {
       allowDeselect={false}
       title={namespace}
       comboboxProps={{ width: 260, position: "bottom-start" }}
-      searchable={namespaces.length > 10}
+      {...(namespaces.length > 10 && SEARCHABLE)}
     />
   );
 }

@@ -39,6 +39,7 @@ import { MissingNamespace } from "./MissingNamespace";
 import { NamespaceSelect } from "./NamespaceSelect";
 import { MainMenu, PAGE_ICONS, SectionTabs } from "./Navigation";
 import { PageScroll } from "./PageScroll";
+import { SEARCHABLE } from "./SearchSelect";
 import { useShortcuts } from "./shortcuts";
 import { Tooltips } from "./Tooltips";
 
@@ -272,7 +273,7 @@ function ZoneMenu() {
           m={6}
           aria-label="Other time zone"
           placeholder="Other time zone"
-          searchable
+          {...SEARCHABLE}
           limit={50}
           data={allZones()}
           value={null}

@@ -2,7 +2,8 @@ import { Select } from "@mantine/core";
 import { IconTag, IconX } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, unwrap } from "../api/client";
+import { tagsQuery } from "../api/queries";
+import { SEARCHABLE } from "./SearchSelect";
 
 /** Filters a list by tags: offers those in use, and shows the chosen ones as chips. */
 export function TagPicker({
@@ -16,13 +17,8 @@ export function TagPicker({
 }) {
   const [opened, setOpened] = useState(false);
   const [search, setSearch] = useState("");
-  const tagsQuery = useQuery({
-    queryKey: ["tags", kind],
-    queryFn: ({ signal }) =>
-      unwrap(api.GET("/api/v1/tags", { params: { query: { kind } }, signal })),
-    enabled: opened,
-  });
-  const offered = (tagsQuery.data?.items ?? []).filter((item) => !tags.includes(item.name));
+  const used = useQuery({ ...tagsQuery(kind), enabled: opened });
+  const offered = (used.data?.items ?? []).filter((item) => !tags.includes(item.name));
   return (
     <>
       <Select
@@ -32,9 +28,9 @@ export function TagPicker({
         placeholder="Tag"
         leftSection={<IconTag size={14} aria-hidden="true" />}
         comboboxProps={{ width: 240, position: "bottom-start" }}
-        searchable
+        {...SEARCHABLE}
         limit={100}
-        nothingFoundMessage={tagsQuery.isPending ? "Loading…" : "No tags found"}
+        nothingFoundMessage={used.isPending ? "Loading…" : "No tags found"}
         data={offered.map(({ name, count }) => ({ value: name, label: `${name} (${count})` }))}
         value={null}
         searchValue={search}

@@ -13,7 +13,7 @@ import { confirmShortcut } from "./confirmShortcut";
 import { showActionToast } from "./showActionToast";
 import { showFailure } from "./Toasts";
 
-type Change = "pause" | "resume" | "skip" | "unskip" | "remove";
+type Change = "pause" | "resume" | "skip" | "unskip" | "end" | "remove";
 export type JobAction = Change | "trigger";
 
 /** The permission that each action requires. */
@@ -23,6 +23,7 @@ export const PERMISSIONS: Record<JobAction, Action> = {
   resume: "resume",
   skip: "pause",
   unskip: "resume",
+  end: "cancel",
   remove: "define",
 };
 
@@ -31,6 +32,7 @@ const PAST_LABELS: Record<Change, string> = {
   resume: "resumed",
   skip: "set to skip a run",
   unskip: "set to run as scheduled",
+  end: "cancelled",
   remove: "deleted",
 };
 
@@ -131,11 +133,18 @@ export function useJobActions(onDone?: (action: JobAction, job: JobOut) => void)
     });
   }
 
-  /** Runs the action, after a dialog if it is a run or a deletion. */
+  /** Runs the action, after a dialog if it is a run, a cancellation or a deletion. */
   function confirmAndRun(action: JobAction, job: JobOut): void {
     if (action === "trigger") openWorkDialog({ action: "run", job });
     else if (action === "pause") void pause(job);
-    else if (action !== "remove") void run(action, job);
+    else if (action === "end") {
+      modals.openConfirmModal({
+        title: `Cancel ${job.name}?`,
+        children: <Text size="sm">It will not run, unless you give it a time again.</Text>,
+        labels: { confirm: "Cancel the job", cancel: "Keep it" },
+        onConfirm: () => void run(action, job),
+      });
+    } else if (action !== "remove") void run(action, job);
     else {
       modals.openConfirmModal({
         title: `Delete ${job.name}?`,

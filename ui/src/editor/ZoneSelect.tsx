@@ -1,6 +1,5 @@
-import { Select } from "@mantine/core";
+import { SearchSelect } from "../components/SearchSelect";
 import { allZones } from "../lib/prefs";
-import { withCurrentValue } from "./choices";
 
 export function ZoneSelect({
   span,
@@ -14,11 +13,10 @@ export function ZoneSelect({
   onChange: (zone: string) => void;
 }) {
   return (
-    <Select
+    <SearchSelect
       style={{ gridColumn: `span ${span}` }}
       label="Time zone"
-      data={withCurrentValue(allZones(), rest.value)}
-      searchable
+      data={allZones()}
       limit={80}
       // The closed list would otherwise be rendered again with each keystroke in the form.
       comboboxProps={{ keepMounted: false }}

@@ -4,7 +4,7 @@ import { abbreviateList } from "../alerts/scope";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
-import { capitalize } from "../lib/text";
+import { capitalize, formatWarning } from "../lib/text";
 import { type Cause, causesOf, latestBy } from "./causes";
 
 /** Why an incident is open: each distinct error once, with its evidence. */
@@ -46,7 +46,7 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
           {output}
         </pre>
       )}
-      {example.hint && <Hint text={example.hint} />}
+      {example.hint && <Hint text={formatWarning(example.hint)} />}
       <dl className="facts">
         {subjects.length === 1 && example.description && (
           <>

@@ -1,6 +1,7 @@
 import { Button, Menu } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import {
+  IconBan,
   IconChecklist,
   IconClockPause,
   IconCopy,
@@ -117,6 +118,20 @@ export function JobHeader({
           </Button>
         )}
       </Guarded>
+      {job.schedule.at && pausable && (
+        <Guarded reason={refusal("cancel")}>
+          {(disabled) => (
+            <Button
+              variant="default"
+              leftSection={<IconBan size={15} aria-hidden="true" />}
+              disabled={disabled}
+              onClick={() => confirmAndRun("end", job)}
+            >
+              Cancel
+            </Button>
+          )}
+        </Guarded>
+      )}
       <SilenceMenu
         target={{ kind: "job", id: job.id }}
         subjects={[{ kind: "job", name: job.name }]}

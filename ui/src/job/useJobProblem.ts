@@ -1,4 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
+import { lacksRun } from "../alerts/format";
 import { executionPageQuery } from "../api/queries";
 import type { JobOut } from "../api/schema";
 import { awaitsParents } from "../dependencies/parents";
@@ -69,6 +70,8 @@ export function useJobProblem(job: JobOut) {
     undone: undone.data,
     undoneError: undone.error,
     toRepair,
-    repairable: mayRepair && (failure !== null || total + toRepair.length > 0),
+    repairable:
+      mayRepair &&
+      (failure !== null || (entry !== undefined && lacksRun(entry)) || total + toRepair.length > 0),
   };
 }

@@ -1,5 +1,6 @@
 import { parse, stringify } from "lossless-json";
 import { withoutAdvice } from "./advice";
+import { forBrowser } from "./browserAdvice";
 import type { Definition } from "./definition";
 import { capitalize } from "./text";
 
@@ -46,7 +47,7 @@ export function errorsAt(
     fields.some((field) => error.field === field || error.field.startsWith(`${field}.`)),
   );
   return matching.length
-    ? matching.map((error) => toSentence(withoutAdvice(error.message))).join(" ")
+    ? matching.map((error) => toSentence(forBrowser(withoutAdvice(error.message)))).join(" ")
     : undefined;
 }
 

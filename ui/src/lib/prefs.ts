@@ -49,9 +49,26 @@ export function useZone(): string {
 
 let zones: string[] | undefined;
 
+/** The zones that browsers list under a former name. */
+const RENAMED: Record<string, string> = {
+  "Africa/Asmera": "Africa/Asmara",
+  "America/Coral_Harbour": "America/Atikokan",
+  "America/Godthab": "America/Nuuk",
+  "Asia/Calcutta": "Asia/Kolkata",
+  "Asia/Katmandu": "Asia/Kathmandu",
+  "Asia/Rangoon": "Asia/Yangon",
+  "Asia/Saigon": "Asia/Ho_Chi_Minh",
+  "Atlantic/Faeroe": "Atlantic/Faroe",
+  "Europe/Kiev": "Europe/Kyiv",
+  "Pacific/Enderbury": "Pacific/Kanton",
+  "Pacific/Ponape": "Pacific/Pohnpei",
+  "Pacific/Truk": "Pacific/Chuuk",
+};
+
 /** All time zones that the browser supports, including UTC. */
 export function allZones(): string[] {
-  zones ??= [...new Set(["UTC", ...Intl.supportedValuesOf("timeZone")])];
+  const present = () => Intl.supportedValuesOf("timeZone").map((name) => RENAMED[name] ?? name);
+  zones ??= [...new Set(["UTC", ...present().sort()])];
   return zones;
 }
 

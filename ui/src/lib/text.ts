@@ -1,3 +1,5 @@
+import { forBrowser } from "./browserAdvice";
+
 /** `1 job`, `1,204 jobs`. */
 export function count(n: number, singular: string, plural = `${singular}s`): string {
   return `${n.toLocaleString("en")} ${n === 1 ? singular : plural}`;
@@ -12,12 +14,9 @@ export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** A warning of the server, without its shell commands, and with times as the pages show them. */
+/** A warning of the server, as a sentence without its shell commands. */
 export function formatWarning(text: string): string {
-  const words = text.replace(/; to [^;`]*, use `tocsin [^`]*`/g, "");
-  return capitalize(words)
-    .replace(/(\d)T(\d\d:\d\d)(?::00|(:\d\d))[+-]\d\d:\d\d/g, "$1 $2$3")
-    .replace(/(\d)T(\d\d:\d\d):[\d.]{2,6}Z/g, "$1 $2 UTC");
+  return capitalize(forBrowser(text));
 }
 
 /** Formats a ratio, such as `99.2%`. Only exactly 0 and 1 are shown as `0%` and `100%`. */

@@ -1,10 +1,10 @@
-import { Select, TagsInput, TextInput } from "@mantine/core";
+import { TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { ContactFields } from "../alerts/ContactFields";
-import { channelsQuery } from "../alerts/queries";
-import { withCurrentValue } from "../editor/choices";
+import { ChannelsField } from "../components/KnownTags";
+import { SearchSelect } from "../components/SearchSelect";
 import { errorsAt } from "../lib/form";
 import type { MonitorForm } from "./form";
 import { monitorPageQuery } from "./queries";
@@ -19,7 +19,6 @@ export function NotificationFields({
   set: (change: Partial<MonitorForm>) => void;
   errors: readonly { field: string; message: string }[];
 }) {
-  const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
   const [search, setSearch] = useState("");
   // The input also holds the chosen name, which must not hide the other choices.
   const [text] = useDebouncedValue(search === form.parent ? "" : search.trim(), 150);
@@ -29,24 +28,22 @@ export function NotificationFields({
     .filter((name) => name !== form.name);
   return (
     <div className="fields">
-      <TagsInput
+      <ChannelsField
         style={{ gridColumn: "span 6" }}
         label="Channels"
         description="Leave empty to use rules and default channels."
-        data={channels.data?.items.map((channel) => channel.name) ?? []}
         value={form.channels}
         error={errorsAt(errors, "channels")}
         onChange={(names) => set({ channels: names })}
       />
-      <Select
+      <SearchSelect
         style={{ gridColumn: "span 6" }}
         label="Depends on"
         description="If both are down and alert the same channels, they share one incident."
         placeholder="None"
-        searchable
         onSearchChange={setSearch}
         clearable
-        data={form.parent ? withCurrentValue(others, form.parent) : others}
+        data={others}
         value={form.parent || null}
         error={errorsAt(errors, "parent")}
         onChange={(parent) => set({ parent: parent ?? "" })}

@@ -16,6 +16,9 @@ export function SnippetTabs({ monitor }: { monitor: MonitorOut }) {
     timezone: monitor.schedule?.timezone ?? "Etc/UTC",
     origin,
     namespace,
+    needsOutput: [monitor.expect, monitor.success_keywords, monitor.failure_keywords].some(
+      (list) => list.length > 0,
+    ),
   });
   const [label, setLabel] = useState(snippets[0]?.label ?? "");
   const selected = snippets.find((snippet) => snippet.label === label);

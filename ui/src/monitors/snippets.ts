@@ -11,6 +11,8 @@ export interface SnippetContext {
   /** The server's URL. */
   origin: string;
   namespace: string;
+  /** Whether the monitor has bounds or keywords, for which a report must carry the output. */
+  needsOutput?: boolean;
 }
 
 export interface Snippet {
@@ -205,11 +207,42 @@ Send-Ping`,
   }),
 };
 
+const CURL_OUTPUT = CURL_RESULT.replace('-d ""', "--data-binary @-");
+
+/** The platforms that can send a run's output with its result, and how their snippets change. */
+const WITH_OUTPUT: Record<string, (text: string) => string> = {
+  crontab: (text) =>
+    text
+      .replace(
+        `${COMMAND}; ${CURL_RESULT}`,
+        `out=$(${COMMAND} 2>&1); s=$?; echo "$out" | ${CURL_OUTPUT}`,
+      )
+      .replace(/\$\?$/, "$s"),
+  "tocsin exec": (text) => text,
+  Kubernetes: (text) =>
+    text
+      .replace(COMMAND, `out=$(${COMMAND} 2>&1)`)
+      .replace(CURL_RESULT, `echo "$out" | ${CURL_OUTPUT}`),
+  Python: (text) =>
+    text
+      .replace("main()  # your job", "output = main()  # your job, which returns its output")
+      .replace(/ping\(\)$/, 'ping("", str(output))'),
+  TypeScript: (text) =>
+    text
+      .replace(
+        "await main(); // your job",
+        'await ping("", await main()); // your job, which returns its output',
+      )
+      .replace(/\nawait ping\(\);$/, ""),
+};
+
 /** The snippets that report to a monitor, one per platform. */
 export function snippetsFor(context: SnippetContext): Snippet[] {
   const filled = { ...context, ping: context.ping ?? HIDDEN, cron: context.cron ?? "0 2 * * *" };
-  return Object.entries(TEMPLATES).map(([label, write]) => {
-    const { hint, text } = write(filled);
+  return Object.entries(TEMPLATES).flatMap(([label, write]) => {
+    const { hint, text: plain } = write(filled);
+    const text = context.needsOutput ? WITH_OUTPUT[label]?.(plain) : plain;
+    if (text === undefined) return [];
     const example = context.cron === null && text.includes(filled.cron);
     return {
       label,

@@ -1,5 +1,6 @@
 import { TagsInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { KnownTags } from "../components/KnownTags";
 import { Advanced } from "../forms";
 import { errorsAt } from "../lib/fields";
 import { type NumberSubject, numbersQuery } from "./queries";
@@ -49,13 +50,13 @@ export function NumberFields({
           ? `The last output has ${found.map((pair) => pair.join("=")).join(", ")}.`
           : "To notice a success that did nothing, have each run print rows=1204, or return JSON with a field such as rows."}
       </p>
-      <TagsInput
+      <KnownTags
         style={{ gridColumn: "span 6" }}
         label="Bounds"
         description="A run fails if it breaks one, such as rows>=1."
         placeholder="Type and press Enter"
         splitChars={[]}
-        data={found.flatMap(([name, value]) => suggestBound(name, value))}
+        known={found.flatMap(([name, value]) => suggestBound(name, value))}
         value={form.expect}
         error={errorsAt(errors, "expect")}
         onChange={(expect) => set({ expect })}

@@ -24,21 +24,20 @@ export function NextSteps({ lacksChannel }: { lacksChannel: boolean }) {
     retry: false,
   }).data;
   const hasDemo = demo !== undefined && demo.jobs.length + demo.monitors.length > 0;
-  if (!(hasDemo || lacksChannel || offersAccount)) return null;
+  const needsChannel = lacksChannel && !refusal("define", ALL_TAGS);
+  if (!(hasDemo || needsChannel || offersAccount)) return null;
   return (
     <Panel title="Next steps" flush>
       <ul className="next-steps">
         {hasDemo && <Demonstration hasChain={Boolean(demo.chain)} />}
-        {lacksChannel && (
+        {needsChannel && (
           <li>
             <div>
               <strong className="tone-warn">{NO_CHANNEL}</strong> No channel is enabled.
             </div>
-            {!refusal("define", ALL_TAGS) && (
-              <LinkButton variant="default" to="/channels/new">
-                Add a channel
-              </LinkButton>
-            )}
+            <LinkButton variant="default" to="/channels/new">
+              Add a channel
+            </LinkButton>
           </li>
         )}
         <Suspense fallback={null}>

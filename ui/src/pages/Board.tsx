@@ -1,8 +1,9 @@
-import { NativeSelect, Switch, TagsInput, TextInput } from "@mantine/core";
+import { NativeSelect, Switch, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { BOARD, BOARD_DAYS, newBoard } from "../alerts/boards";
 import { channelsQuery } from "../alerts/queries";
+import { TagsField } from "../components/KnownTags";
 import { Loading } from "../components/Loading";
 import { Panel } from "../components/Panel";
 import { withCurrentValue } from "../editor/choices";
@@ -49,7 +50,9 @@ export default function Board() {
               data={withCurrentValue(slack, editor.form.channel)}
               {...editor.input("channel")}
             />
-            <TagsInput
+            <TagsField
+              selects
+              kind="monitor"
               label="Monitor tags"
               description="Leave empty to show all monitors."
               acceptValueOnBlur

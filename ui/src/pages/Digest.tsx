@@ -1,7 +1,8 @@
-import { NativeSelect, Switch, TagsInput, TextInput } from "@mantine/core";
+import { NativeSelect, Switch, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { channelsQuery } from "../alerts/queries";
+import { TagsField } from "../components/KnownTags";
 import { Loading } from "../components/Loading";
 import { withCurrentValue } from "../editor/choices";
 import { EditResource, FormPage, NameInput, Section } from "../forms";
@@ -56,7 +57,8 @@ export default function Digest() {
               data={FREQUENCIES}
               {...editor.input("every", 6)}
             />
-            <TagsInput
+            <TagsField
+              selects
               label="Tags"
               description="Only jobs and monitors with all of these tags."
               acceptValueOnBlur

@@ -1,15 +1,15 @@
 import { Button, TagsInput, Textarea } from "@mantine/core";
 import { IconSend } from "@tabler/icons-react";
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useMutation } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 import { useParams, useSearchParams } from "react-router";
 import { ContactFields } from "../alerts/ContactFields";
-import { channelsQuery } from "../alerts/queries";
 import { tryJob } from "../api/jobs";
 import type { JobOut } from "../api/schema";
 import { AttemptView, ErrorExplanation, RequestView } from "../components/AttemptView";
 import { confirmIfAtMostOnce } from "../components/confirmIfAtMostOnce";
 import { Guarded } from "../components/Guarded";
+import { ChannelsField, TagsField } from "../components/KnownTags";
 import { LinkButton } from "../components/LinkButton";
 import { Panel } from "../components/Panel";
 import { ParentFields } from "../dependencies/ParentFields";
@@ -83,7 +83,6 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
   const errors = hasOwnSchedule
     ? withPreviewErrors(editor.errors, preview, allowUnsavable)
     : editor.errors;
-  const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
   const { testCallUnavailable } = TARGETS[form.target.kind];
   const testCall = useMutation({
     mutationFn: async () => tryJob(editor.validated()),
@@ -180,7 +179,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         summary={`Tags, retries, parameters${inheritable}`}
         open={Object.values(used).includes(true)}
       >
-        <TagsInput
+        <TagsField
           label="Tags"
           description="For filters, and to choose who is alerted."
           {...editor.list("tags")}
@@ -228,10 +227,9 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         </Advanced>
         <NumberFields kind="jobs" editor={editor} />
         <Advanced title="Output" summary={outputSummary(form)} open={used.output}>
-          <TagsInput
+          <ChannelsField
             label="Send output to"
             description="These channels get the output of each run that has any, also after a success."
-            data={channels.data?.items.map((channel) => channel.name) ?? []}
             {...editor.list("notify_output")}
           />
           {/* Names that no longer apply stay in view, with the server's error. */}

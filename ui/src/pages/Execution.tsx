@@ -121,10 +121,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                     ? "Cancelled"
                     : "Ended"}
                 : {execution.reason_text}.
-              </strong>{" "}
-              {!execution.reason_text?.includes(execution.reason) && (
-                <span className="dim mono">{execution.reason}</span>
-              )}
+              </strong>
               {execution.skipped_count !== null &&
                 execution.skipped_count > 1 &&
                 execution.skipped_until && (

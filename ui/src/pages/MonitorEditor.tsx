@@ -1,6 +1,7 @@
-import { Button, TagsInput, Textarea, TextInput } from "@mantine/core";
+import { Button, Textarea, TextInput } from "@mantine/core";
 import { Link, useParams, useSearchParams } from "react-router";
 import type { MonitorOut } from "../api/schema";
+import { TagsField } from "../components/KnownTags";
 import { Panel } from "../components/Panel";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { ScheduleFields } from "../editor/ScheduleFields";
@@ -113,7 +114,7 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
         open={usesMoreOptions(form)}
       >
         <TextInput label="Title" description="Optional display name." {...editor.input("title")} />
-        <TagsInput
+        <TagsField
           label="Tags"
           description="For filters and alert rules."
           {...editor.list("tags")}

@@ -8,6 +8,7 @@ import { ErrorNote } from "../components/ErrorNote";
 import { LinkButton } from "../components/LinkButton";
 import { Figure, Panel, SkeletonLines } from "../components/Panel";
 import { Segments } from "../components/Segments";
+import { serverTime } from "../lib/clock";
 import { download } from "../lib/download";
 import { lookupPath } from "../lib/paths";
 import { count } from "../lib/text";
@@ -44,7 +45,7 @@ export default function Reliability() {
   const groups: [Group, ...Group[]] = all
     ? ["namespace", "job", "monitor", "tag"]
     : ["job", "monitor", "tag"];
-  const by = job ? "job" : monitor ? "monitor" : oneOf(params.get("by"), groups);
+  const asked = job ? "job" : monitor ? "monitor" : oneOf(params.get("by"), groups);
   const filter = {
     month: params.get("month"),
     from: params.get("from"),
@@ -54,6 +55,10 @@ export default function Reliability() {
     monitor,
     all_namespaces: all,
   };
+  const first = useQuery(reliabilityQuery({ ...filter, by: asked, limit }));
+  const hasOnlyMonitors =
+    asked === "job" && !job && first.data?.current && first.data.row_count === 0;
+  const by = hasOnlyMonitors && !params.has("by") ? "monitor" : asked;
   const query = useQuery(reliabilityQuery({ ...filter, by, limit }));
   const report = query.error ? undefined : query.data;
   const csv = useMutation({
@@ -139,7 +144,8 @@ export default function Reliability() {
 
 function Summary({ report }: { report: ReliabilityOut }) {
   const { current, previous, days } = report;
-  const empty = days.filter((day) => day.figures === null).length;
+  const past = days.filter((day) => Date.parse(day.date) <= serverTime.now());
+  const empty = past.filter((day) => day.figures === null).length;
   return (
     <>
       {!report.complete && (
@@ -150,7 +156,7 @@ function Summary({ report }: { report: ReliabilityOut }) {
       <Panel
         title="Summary"
         flush
-        aside={current && empty > 0 ? `No data on ${empty} of ${count(days.length, "day")}` : null}
+        aside={current && empty > 0 ? `No data on ${empty} of ${count(past.length, "day")}` : null}
       >
         {current ? (
           <div className="figures">

@@ -99,7 +99,13 @@ export default function Secrets() {
                       <RelTime at={secret.updated_at} />
                     </td>
                     <td data-label="Used by" className="right">
-                      {secret.used_by === undefined ? "" : count(secret.used_by, "job")}
+                      {[
+                        (secret.used_by > 0 || secret.also_used_by.length === 0) &&
+                          count(secret.used_by, "job"),
+                        ...secret.also_used_by,
+                      ]
+                        .filter(Boolean)
+                        .join(", ")}
                     </td>
                     <td className="right nowrap">
                       {refused === null && (

@@ -10,6 +10,7 @@ import {
   silenceFormOf,
   silenceFrom,
 } from "../alerts/silenceForm";
+import { useEndSilences } from "../alerts/useSilences";
 import type { SilenceOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
@@ -141,22 +142,25 @@ function SilenceToggle({ silence, form }: { silence: SilenceOut; form: SilenceFo
     onSettled: () => client.invalidateQueries({ queryKey: ["silences"] }),
   });
   const once = form.kind === "once";
+  const end = useEndSilences();
   if (once && !silence.active) return null;
   const label = once ? "End now" : silence.enabled ? "Disable" : "Enable";
   return (
-    <Guarded reason={refusal("define", ALL_TAGS)}>
+    <Guarded reason={silence.quick ? refusal("acknowledge") : refusal("define", ALL_TAGS)}>
       {(disabled) => (
         <Button
           variant="default"
           disabled={disabled}
-          loading={change.isPending}
+          loading={change.isPending || end.isPending}
           aria-label={`${label}: ${silence.name}`}
           onClick={() =>
-            change.mutate(
-              once
-                ? { lasts: "until", ends_at: new Date(serverTime.now()).toISOString() }
-                : { enabled: !silence.enabled },
-            )
+            silence.quick
+              ? end.mutate([silence.name])
+              : change.mutate(
+                  once
+                    ? { lasts: "until", ends_at: new Date(serverTime.now()).toISOString() }
+                    : { enabled: !silence.enabled },
+                )
           }
         >
           {label}

@@ -1,5 +1,6 @@
-import { Checkbox, MultiSelect, TagsInput } from "@mantine/core";
+import { Checkbox, MultiSelect } from "@mantine/core";
 import type { LimitsIn, MembershipRoleOut } from "../api/schema";
+import { TagsField } from "../components/KnownTags";
 import { type Action, ROLE_OF, type Role } from "../lib/permissions";
 
 /** The inputs for the limits of one membership. An empty list is no limit. */
@@ -49,10 +50,19 @@ export function LimitFields({
   value: Limits;
   onChange: (value: Limits) => void;
 }) {
-  if (role !== "viewer" && role !== "operator") return null;
+  if (role !== "viewer" && role !== "operator") {
+    const limits = [...value.tags, ...value.actions];
+    if (limits.length === 0) return null;
+    return (
+      <div className="note warn" role="status">
+        An {role} has no limits, so saving lifts these for good: {limits.join(", ")}.
+      </div>
+    );
+  }
   return (
     <>
-      <TagsInput
+      <TagsField
+        selects
         label="Only with these tags"
         placeholder={value.tags.length > 0 ? "" : "All jobs and monitors"}
         acceptValueOnBlur

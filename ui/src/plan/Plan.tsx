@@ -8,12 +8,12 @@ import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { Panel, SkeletonLines } from "../components/Panel";
+import { forBrowser } from "../lib/browserAdvice";
 import { READ_ONLY } from "../lib/definition";
 import { count } from "../lib/text";
 import { MONITORS } from "../monitors/queries";
 import { Findings } from "../rehearsal/Findings";
 import { MAX_REHEARSED_JOBS, rehearsalQuery } from "../rehearsal/queries";
-import { forBrowser } from "../start/browserAdvice";
 import { applyPlan, isChange, keyOf, type Proposal } from "./requests";
 
 /** Forms watch this mutation key to disable themselves while a plan is applied. */

@@ -38,6 +38,17 @@ export function WhereItRuns({
       </div>
     );
   }
+  const named = runners.filter((runner) => labels.includes(runner.name));
+  if (named.length > 1 && matchingRunners(runners, labels).length === 0) {
+    return (
+      <div role="status" className="note warn wrap" style={ROW} data-testid="no-runner">
+        One runner must have all entries. To choose {names(named)}, give them a shared label, and
+        enter only that.
+      </div>
+    );
+  }
+  // Allowing scripts on a further host helps only if no runner allows them yet.
+  const lacksHost = name === null && able.length === 0;
   // A new tab keeps what has been typed into the form.
   const runnersPage = (text: string) => (
     <Link className="link" to="/runners" target="_blank">
@@ -62,13 +73,13 @@ export function WhereItRuns({
             </>
           )}
         </div>
-        {name === null && serverRefusal && (
+        {serverRefusal && name === null && (lacksHost || labels.includes(SERVER_LABEL)) && (
           <div>
             The Tocsin server can run scripts itself, as the runner <code>{SERVER_LABEL}</code>.
             <RestartAdvice message={serverRefusal} />
           </div>
         )}
-        {name === null && (
+        {lacksHost && (
           <>
             <div>
               To run them on another host, {runnersPage("add a runner")} that allows scripts. If the

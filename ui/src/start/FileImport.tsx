@@ -12,13 +12,13 @@ import { Panel } from "../components/Panel";
 import { ZoneSelect } from "../editor/ZoneSelect";
 import { Advanced, Section } from "../forms";
 import { revealInvalid } from "../forms/Notices";
+import { forBrowser } from "../lib/browserAdvice";
 import { errorsAt, optionalText } from "../lib/fields";
 import { LOCAL_ZONE } from "../lib/time";
 import { randomUuid } from "../lib/uuid";
 import { textOf } from "../plan/file";
 import { APPLY_MUTATION_KEY, Plan } from "../plan/Plan";
 import { requestPlan } from "../plan/requests";
-import { forBrowser } from "./browserAdvice";
 import { keepPaste } from "./lastPaste";
 import { type Created, useProgress } from "./starts";
 import { TakenNames } from "./TakenNames";
@@ -105,7 +105,7 @@ export function FileImport() {
   const input = (field: "text" | "base" | "variables" | "prefix", span: number) => ({
     style: { gridColumn: `span ${span}` },
     value: form[field],
-    error: forBrowser(errorsAt(errors, field) ?? ""),
+    error: errorsAt(errors, field) ?? "",
     spellCheck: false,
     onChange: (event: { currentTarget: { value: string } }) =>
       set({ [field]: event.currentTarget.value }),

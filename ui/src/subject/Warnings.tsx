@@ -2,6 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { incidentQuery } from "../alerts/queries";
 import type { WarningOut } from "../api/schema";
+import { formatWarning } from "../lib/text";
 import { ProblemPanel } from "./ProblemPanel";
 
 interface Props {
@@ -20,7 +21,7 @@ function LeadingWarning({ warning, warnings }: Props & { warning: WarningOut }) 
     <ProblemPanel
       tone="warn"
       headline={warning.cause ?? warning.title}
-      cause={warning.remedy}
+      cause={warning.remedy && formatWarning(warning.remedy)}
       incident={incident}
       entry={{ since: warning.since }}
     >

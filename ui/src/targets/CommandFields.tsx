@@ -1,7 +1,8 @@
-import { Checkbox, NativeSelect, TagsInput, Textarea } from "@mantine/core";
+import { Checkbox, NativeSelect, Textarea } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 import { useSession } from "../api/session";
+import { KnownTags } from "../components/KnownTags";
 import { Segments } from "../components/Segments";
 import { Advanced } from "../forms/inputs";
 import { errorsAt, type Flag } from "../lib/fields";
@@ -131,12 +132,13 @@ export function CommandFields(form: FieldsProps<CommandForm>) {
           </datalist>
         </>
       )}
-      <TagsInput
+      <KnownTags
+        unknownText="No runner has the name or label"
         style={{ gridColumn: `span ${maySelectSeveral ? 8 : 12}` }}
         label="Runner"
-        description="The host that runs it, by its name or its labels."
+        description="One runner's name, or labels that a runner must all have."
         required={value.runner.length === 0}
-        data={[...new Set(runners?.flatMap(labelsOf))].sort()}
+        known={runners && [...new Set(runners.flatMap(labelsOf))].sort()}
         splitChars={[",", " "]}
         value={value.runner}
         error={errorsAt(errors, "target.runner")}

@@ -3,7 +3,8 @@ import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { useId, useState } from "react";
 import { useNavigate } from "react-router";
 import { jobQuery } from "../api/jobs";
-import type { ChainProgressOut, RunnerOut, WorkSummaryOut } from "../api/schema";
+import { executionQuery } from "../api/queries";
+import type { ChainProgressOut, ExecutionOut, RunnerOut, WorkSummaryOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
@@ -21,7 +22,7 @@ import type { RunRequest } from "./dialog";
 import { EntryText } from "./EntryText";
 import RepairForm from "./RepairForm";
 import { READ_ONCE } from "./requests";
-import { defaultMode, type RunMode } from "./runModes";
+import { defaultMode, findStoppedRollout, type RunMode } from "./runModes";
 import { SingleRun } from "./SingleRun";
 import { WaitingRun } from "./WaitingRun";
 import { WorkButton } from "./WorkButton";
@@ -43,7 +44,16 @@ export default function RunForm({ request, onClose }: Props) {
         client.fetchQuery(dependenciesQuery(job)),
         findRunners(client, job.target),
       ]);
-      return { job, summary, runners, hasChildren: children.length > 0 };
+      const stopped = findStoppedRollout(job, summary, request.repeat);
+      const repeat = stopped ? await client.fetchQuery(executionQuery(stopped)) : request.repeat;
+      return {
+        job,
+        summary,
+        runners,
+        repeat,
+        continues: Boolean(stopped),
+        hasChildren: children.length > 0,
+      };
     },
     ...READ_ONCE,
   });
@@ -56,10 +66,22 @@ type ModesProps = Props & {
   summary: WorkSummaryOut;
   runners: RunnerOut[];
   hasChildren: boolean;
+  repeat: ExecutionOut | undefined;
+  /** Whether a repeat continues a rolling run that has stopped. */
+  continues: boolean;
 };
 
-function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesProps) {
-  const { time, repeat } = request;
+function Modes({
+  job,
+  summary,
+  runners,
+  hasChildren,
+  repeat,
+  continues,
+  request,
+  onClose,
+}: ModesProps) {
+  const { time } = request;
   const navigate = useNavigate();
   const mayRetry = useSession().refusal("retry") === null;
   const isScheduled = !(job.inherited_schedule ?? job.schedule).on_demand;
@@ -87,7 +109,7 @@ function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesPr
       : ["Now"],
     repeat: repeat !== undefined &&
       mayRetry && [
-        `As on ${formatPeriod(periodOf(repeat), timezone)} ${timezone}`,
+        `${continues ? "Continue the run of" : "As on"} ${formatPeriod(periodOf(repeat), timezone)} ${timezone}`,
         isOnAll && repeat.state !== "succeeded"
           ? "Repeats that run with its date and inputs. While its work is undone, the runners that have succeeded are left out."
           : "Repeats that run with its date and inputs, even if it succeeded.",
@@ -101,7 +123,8 @@ function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesPr
     range: isScheduled && mayRetry && ["For a range of dates"],
   };
   const picked = repeat ? "repeat" : "date";
-  const usual = time ? picked : isScheduled ? defaultMode(summary) : "now";
+  const unasked = isScheduled ? defaultMode(summary) : "now";
+  const usual = time ? picked : unasked === "now" && continues && mayRetry ? "repeat" : unasked;
   const [mode, setMode] = useState(usual && options[usual] ? usual : null);
   const [chain, setChain] = useState<ChainProgressOut>();
   const showProgress = () => {
@@ -152,7 +175,8 @@ function Modes({ job, summary, runners, hasChildren, request, onClose }: ModesPr
             time={mode === "latest" ? latest?.fire_time : mode === "date" ? time : undefined}
             zone={timezone}
             runners={offersRunners ? runners : []}
-            earlier={mode === "latest" ? undefined : repeat}
+            earlier={mode === "latest" ? undefined : mode === "repeat" ? repeat : request.repeat}
+            submitLabel={continues && mode === "repeat" ? "Continue the run" : undefined}
             onDone={onClose}
             onChainStarted={setChain}
           />

@@ -6,6 +6,7 @@ import { ApiError } from "../api/problem";
 import { jobMutations } from "../api/queries";
 import type { ChainProgressOut, ExecutionOut, JobOut, RunnerOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
+import { resolveTyped, SEARCHABLE } from "../components/SearchSelect";
 import { showActionToast } from "../components/showActionToast";
 import { errorsAt } from "../lib/fields";
 import { AT_MOST_ONCE_WARNING } from "../lib/labels";
@@ -27,6 +28,8 @@ interface Props {
   /** The runners from which the user may choose. */
   runners: RunnerOut[];
   earlier: ExecutionOut | undefined;
+  /** Replaces the usual text of its button. */
+  submitLabel?: string | undefined;
   onDone: () => void;
   /** Replaces `onDone` in the mode `chain`. */
   onChainStarted: (progress: ChainProgressOut) => void;
@@ -53,6 +56,7 @@ export function SingleRun({
   zone,
   runners,
   earlier,
+  submitLabel,
   onDone,
   onChainStarted,
 }: Props) {
@@ -75,7 +79,9 @@ export function SingleRun({
   const isBound = Boolean(
     repeated?.bound_runners || (follows && job.target.same_runner && !job.target.all_runners),
   );
-  const isNarrowed = chosen.length > 0 && (isBound || chosen.length < runners.length);
+  const offered = runners.map((runner) => ({ value: runner.name, label: nameWithState(runner) }));
+  const isNarrowed =
+    chosen.length > 0 && (isBound || runners.some(({ name }) => !chosen.includes(name)));
   const usualRunners = isBound
     ? "The host of the run before it"
     : `${job.target.all_runners ? "All" : "Any one of"} ${runners.length}`;
@@ -150,11 +156,14 @@ export function SingleRun({
             "A run on only some of them completes no period and starts no child."
           }
           placeholder={chosen.length ? "" : usualRunners}
-          searchable
+          {...SEARCHABLE}
           // The list opens upwards, so that it covers neither the description nor the button.
           inputWrapperOrder={["label", "input", "description", "error"]}
           comboboxProps={{ position: "top" }}
-          data={runners.map((runner) => ({ value: runner.name, label: nameWithState(runner) }))}
+          data={offered}
+          onBlur={({ currentTarget: { value: text } }) =>
+            text.trim() && setChosen([...new Set([...chosen, resolveTyped(offered, text)])])
+          }
           value={chosen}
           error={errorsAt(errors, "runners")}
           onChange={setChosen}
@@ -165,7 +174,7 @@ export function SingleRun({
       {start.error && !errorsAt(errors, ...inputs) && <ErrorNote error={start.error} />}
       <div className="work-submit">
         <Button type="submit" size="md" loading={start.isPending || Boolean(start.data)}>
-          {SUBMIT_LABELS[mode] ?? `Run for ${date || "a date"}`}
+          {submitLabel ?? SUBMIT_LABELS[mode] ?? `Run for ${date || "a date"}`}
         </Button>
       </div>
     </form>

@@ -25,7 +25,6 @@ function ask(risk: string): Promise<boolean> {
       title: "The work may be done twice",
       children: <Text size="sm">{formatWarning(risk)}.</Text>,
       labels: { confirm: "Run anyway", cancel: "Cancel" },
-      zIndex: 300, // Above the dialog that has sent the request.
       onConfirm: () => resolve(true),
       onClose: () => resolve(false),
     });

@@ -237,6 +237,7 @@ def silence_json(document: Document, now: Millis) -> dict[str, Any]:
     return {
         **rendered,
         "active": until is not None,
+        "quick": silence.is_quick_silence,
         "until": None if until == FOREVER else format_optional(until),
         "next_at": format_optional(silence.next_start(now)) if document.enabled else None,
     }

@@ -292,6 +292,7 @@ class SilenceOut(DocumentOut):
     duration: DurationText | None
     passes: Severity | None
     reason: str
+    quick: Annotated[bool, Field(description="Whether an operator can end it.")]
     active: Annotated[bool, Field(description="Whether it is in effect.")]
     until: Annotated[
         Instant | None,

@@ -22,6 +22,7 @@ class SecretOut(TypedDict):
         Field(description="When the previous value stops signing."),
     ]
     used_by: Annotated[int, Field(description="How many jobs use it.")]
+    also_used_by: Annotated[list[str], Field(description="Its credentials and channels, in words.")]
     source: Annotated[str | None, Field(description="null: Tocsin stores the value.")]
     in_body: Annotated[bool, Field(description="Whether a job's body may use it.")]
     error: Annotated[
@@ -65,6 +66,7 @@ def secret_json(view: SecretView) -> dict[str, Any]:
         "updated_at": format_instant(view.updated_at),
         "previous_until": format_optional(view.previous_until),
         "used_by": view.used_by,
+        "also_used_by": [f"the {own.kind} {own.name}" for own in view.documents],
         "source": view.source,
         "in_body": view.in_body,
         "error": view.error,

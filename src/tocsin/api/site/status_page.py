@@ -20,8 +20,9 @@ from tocsin.domain.attention.public_health import (
     format_status_headline,
     publish_health,
 )
-from tocsin.domain.instant import SECOND, Millis, format_instant
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.schedule.zones import describe_time
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
@@ -175,7 +176,7 @@ def _render_page(
         '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
         '<meta http-equiv="refresh" content="60">\n'
         f"<title>{title}</title>\n<style>{_STYLE}</style>\n<h1>{title}</h1>\n"
-        f"<p>As of {format_instant(now // 1_000 * 1_000)}</p>\n<ul>\n" + "\n".join(rows) + "\n</ul>"
+        f"<p>As of {describe_time(now, 'UTC')}</p>\n<ul>\n" + "\n".join(rows) + "\n</ul>"
     )
 
 

@@ -9,7 +9,9 @@ from rich.text import Text
 
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.times import format_in_zone, format_relative_time, now_ms
 from tocsin.cli.display.output import (
+    Item,
     ListTable,
     print_json,
     print_json_lines,
@@ -19,6 +21,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.files.text_input import read_input
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.errors import ApiError
+from tocsin.domain.wording.phrases import count_noun
 
 app = create_command_group("Manage the secrets that calls use.")
 signing_app = create_command_group("Manage the key that signs calls.")
@@ -102,14 +105,14 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
         *in_body,
         *source,
         flexible=("NAME", *source),
-        right=("VERSION", "USED BY"),
+        right=("VERSION",),
     )
     for secret in items:
         table.add(
             Text(secret["name"], style="bold"),
-            secret["updated_at"],
+            format_relative_time(secret["updated_at"], now_ms()),
             str(secret["version"]),
-            f"{secret['used_by']:,}",
+            ", ".join([count_noun(secret["used_by"], "job"), *secret["also_used_by"]]),
             *(["yes" if secret["in_body"] else "no"] if in_body else []),
             *([Text(secret["source"] or "stored")] if source else []),
         )
@@ -154,9 +157,9 @@ def signing_status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> 
     if as_json:
         print_json(result)
         return
-    print(f"version {result['version']}, set {result['updated_at']}")
+    print(f"version {result['version']}, set {format_in_zone(result['updated_at'], None)}")
     if result["previous_until"] is not None:
-        print(f"the key before signs as well until {result['previous_until']}")
+        print(_describe_previous(result))
     print(
         "it was shown; `tocsin signing rotate` makes another one"
         if result["shown"]
@@ -190,7 +193,7 @@ def _print_signing_key(path: str, body: dict[str, str], server: str, *, as_json:
         return
     print(result["secret"])
     if result["previous_until"] is not None:
-        print_note(f"the key before signs as well until {result['previous_until']}")
+        print_note(_describe_previous(result))
     print_note("it is not shown again")
 
 
@@ -213,3 +216,7 @@ def _read_secret_value(name: str, file: Path | None, *, may_keep: bool) -> str:
             )
         )
     return read_input("-" if file is None else str(file)).removesuffix("\n")
+
+
+def _describe_previous(key: Item) -> str:
+    return f"the key before signs as well until {format_in_zone(key['previous_until'], None)}"

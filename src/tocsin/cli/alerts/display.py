@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from rich.text import Text
 
-from tocsin.cli.common.times import format_relative_time, format_short_time, now_ms
+from tocsin.cli.common.times import format_in_zone, format_relative_time, format_short_time, now_ms
 from tocsin.cli.display.output import (
     Cells,
     DetailView,
@@ -59,22 +59,18 @@ def print_timeline(timeline: Item) -> None:
     for event in timeline["items"]:
         line = event["summary"]
         if event["until"]:
-            line += f" until {_format_seconds(event['until'])}"
+            line += f" until {format_in_zone(event['until'], None)}"
         if event["detail"]:
             line += f" ({event['detail']})"
         if event["by"]:
             line += f", by {event['by']}"
         style = "red" if event["kind"] == "notification_failed" else ""
-        table.add(_format_seconds(event["at"]), Text(single_line(line), style=style))
+        table.add(format_in_zone(event["at"], None), Text(single_line(line), style=style))
         if event["note"]:
             table.add("", Text(single_line(f'"{event["note"]}"'), style="italic"))
     title = "Timeline, without its oldest events" if timeline["truncated"] else "Timeline"
     console().print(Text(f"\n{title}", style="bold"))
     table.print()
-
-
-def _format_seconds(instant: str) -> str:
-    return f"{instant[:19]}Z"
 
 
 def _format_phrase(parts: Sequence[str | Item], now: int) -> str:

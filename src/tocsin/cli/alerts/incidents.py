@@ -18,7 +18,7 @@ from tocsin.cli.common.parameters import (
     Server,
     note_body,
 )
-from tocsin.cli.common.times import now_ms
+from tocsin.cli.common.times import format_in_zone, now_ms
 from tocsin.cli.display.output import (
     ListTable,
     format_age,
@@ -152,7 +152,7 @@ def silence(
     """Silence the alerts of everything that is down in an incident."""
     body = {"duration": duration, "reason": reason}
     for created in _post_action(server, ref, "silence", body)["items"]:
-        print_line(f"silenced until {created['ends_at']}: {created['name']}")
+        print_line(f"silenced until {format_in_zone(created['ends_at'], None)}: {created['name']}")
 
 
 @app.command("retry")

@@ -11,7 +11,7 @@ from tocsin.cli.alerts.display import print_resource_table, warn_if_unselected
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.common.groups import create_command_group, with_more_help
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server, Yes
-from tocsin.cli.common.times import now_ms
+from tocsin.cli.common.times import format_in_zone, now_ms
 from tocsin.cli.display.output import (
     ListTable,
     error_console,
@@ -220,4 +220,4 @@ def create_silence(
         "reason": reason,
     }
     call_api(server, "PUT", resource_path("silences", name), body=body)
-    print_line(f"{name} is active until {ends_at}")
+    print_line(f"{name} is active until {format_in_zone(ends_at, None)}")

@@ -32,8 +32,8 @@ _MONITOR_OPTIONS = "--cron --every --timezone --grace --longest-run --failures -
 
 SUMMARIES: Mapping[str, Summary] = {
     "": Summary(
-        shown="serve login status jobs runs monitors exec incidents channels runners apply "
-        "import people doctor",
+        shown="serve login status jobs runs undone monitors exec incidents channels runners "
+        "apply import people doctor",
         examples=(
             "tocsin serve --demo",
             "tocsin jobs create ping --every 5m --url https://example.com",

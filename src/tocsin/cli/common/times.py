@@ -102,8 +102,7 @@ def format_short_time(instant: str, now: Millis) -> str:
 def format_in_zone(instant: str, zone: tzinfo | None) -> str:
     """Format a timestamp as local time, with weekday and zone abbreviation."""
     moment = datetime.fromtimestamp(parse_instant(instant) / 1_000, UTC).astimezone(zone)
-    fraction = f".{moment.microsecond // 1_000:03}" if moment.microsecond else ""
-    return f"{moment:%a %Y-%m-%d %H:%M:%S}{fraction} {moment:%Z}"
+    return f"{moment:%a %Y-%m-%d %H:%M:%S %Z}"
 
 
 def format_elapsed(ms: float | None) -> str:

@@ -15,9 +15,9 @@ HEALTH_STYLES = {
 
 
 def format_health(subject: Item) -> Text:
-    """Format a health followed by the reason for it, such as ``down missed``."""
+    """Format a health followed by the reason for it, such as ``down (missed)``."""
     name = str(subject.get("health"))
     reason = str(subject.get("reason") or "").replace("_", " ")
     if subject.get("missed_since"):
         reason = f"missed, before that {reason}"
-    return Text(f"{name} {reason}".rstrip(), style=HEALTH_STYLES.get(name, ""))
+    return Text(f"{name} ({reason})" if reason else name, style=HEALTH_STYLES.get(name, ""))

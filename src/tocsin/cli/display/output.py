@@ -9,10 +9,16 @@ from rich.cells import cell_len
 from rich.console import Console
 from rich.text import Text
 
-from tocsin.cli.common.times import format_elapsed, format_relative_time, format_time_span
+from tocsin.cli.common.times import (
+    format_elapsed,
+    format_in_zone,
+    format_relative_time,
+    format_time_span,
+)
 from tocsin.cli.display.terminal import SanitizingConsole, discard_output, to_safe_json
 from tocsin.cli.display.widths import GAP, Column, Roles, fit_widths
 from tocsin.domain.instant import Millis, parse_instant
+from tocsin.domain.wording.errors import ERROR_LABELS
 
 Item: TypeAlias = Mapping[str, Any]
 """An object in an API response."""
@@ -289,7 +295,7 @@ def format_state(name: str) -> Text:
 
 
 def format_outcome(execution: Item, now: Millis) -> Text:
-    """Summarize an execution's result: ``succeeded 200``, ``failed timeout``."""
+    """Summarize an execution's result: ``succeeded 200``, ``failed: timed out``."""
     name = execution.get("state") or "unknown"
     latest = execution.get("latest_attempt") or {}
     if latest.get("waiting_for"):
@@ -299,9 +305,9 @@ def format_outcome(execution: Item, now: Millis) -> Text:
     if name == "succeeded":
         extra = str(execution.get("http_status") or "")
     elif name == "failed":
-        extra = failure_cause(execution) or execution.get("reason") or ""
+        extra = failure_cause(execution) or name_reason(execution)
     elif name in ("skipped", "cancelled"):
-        extra = execution.get("reason") or ""
+        extra = name_reason(execution)
         if count := execution.get("skipped_count"):
             extra = f"{extra} ×{count}"  # noqa: RUF001
     elif name == "pending" and execution.get("reason") == "upstream":
@@ -317,7 +323,16 @@ def format_outcome(execution: Item, now: Millis) -> Text:
             extra += f" {format_relative_time(at, now)}"
         if retry := execution.get("next_attempt"):
             extra += f" ({retry['label']}) after {latest.get('result') or failure_cause(execution)}"
-    return text.append(f" {extra}") if extra else text
+    is_cause = name in {"failed", "skipped", "cancelled"} and not extra.isdigit()
+    return text.append(f"{':' * is_cause} {extra}") if extra else text
+
+
+def name_reason(execution: Item) -> str:
+    """Say in a few words why a run did not take place, or ended without a result."""
+    from tocsin.domain.wording.runs import RUN_WORDS  # Slow to import.
+
+    reason = execution.get("reason") or ""
+    return RUN_WORDS[reason].label if reason in RUN_WORDS else str(reason)
 
 
 def failure_cause(execution: Item) -> str:
@@ -326,7 +341,8 @@ def failure_cause(execution: Item) -> str:
     if kind == "http_status":
         return str(execution.get("http_status"))
     result = (execution.get("latest_attempt") or {}).get("result")
-    return str(result if result and kind in {"exit", "exception"} else kind)
+    is_named = result and kind in {"exit", "exception"}
+    return str(result) if is_named else ERROR_LABELS.get(kind, kind)
 
 
 def format_schedule(schedule: Item) -> str:
@@ -346,7 +362,7 @@ def format_schedule(schedule: Item) -> str:
         return f"every {every}"
     if schedule.get("on_demand"):
         return "none"
-    return f"at {schedule.get('at', '?')}"
+    return f"at {format_in_zone(schedule['at'], None)}" if schedule.get("at") else "?"
 
 
 def format_target(target: Item) -> str:
@@ -357,8 +373,10 @@ def format_target(target: Item) -> str:
 
 
 def format_timestamp(instant: str | None, now: Millis) -> str:
-    """Format absolute and relative time: ``2026-12-24T18:00:00Z (in 3h 5m)``."""
-    return f"{instant} ({format_relative_time(instant, now)})" if instant else ""
+    """Format absolute and relative time: ``Thu 2026-12-24 18:00:00 CET (in 3h 5m)``."""
+    return (
+        f"{format_in_zone(instant, None)} ({format_relative_time(instant, now)})" if instant else ""
+    )
 
 
 def format_age(instant: str | None, now: Millis) -> str:
@@ -395,7 +413,7 @@ def build_attempts_table(attempts: Sequence[Item]) -> ListTable:
         result = failure_cause(attempt) if failed else str(attempt.get("http_status") or "ok")
         table.add(
             str(attempt.get("number")),
-            str(attempt.get("started_at"))[11:],
+            format_in_zone(attempt["started_at"], None)[15:],
             Text(result, style="red" if failed else "green"),
             *(format_elapsed(timing.get(phase)) for _, phase in phases),
             format_elapsed(attempt.get("duration_ms")),

@@ -13,10 +13,10 @@ def describe_retry(run: Item) -> str:
     return single_line(f"{error}; {retry['label']} {when}")
 
 
-def print_failed_attempts(run: Item, since: int) -> None:
-    """Print to standard error the failures among a run's attempts, after the first ``since``."""
+def print_failed_attempts(run: Item, which: slice) -> None:
+    """Print to standard error the failures among some of a run's attempts."""
     attempts = run.get("attempts") or []
-    for attempt in attempts[since:]:
+    for attempt in attempts[which]:
         if attempt["error_kind"]:
             is_latest = attempt is attempts[-1] and "open_attempt" not in run
             error = describe_retry(run) if is_latest else single_line(attempt["error"] or "")

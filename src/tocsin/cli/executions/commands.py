@@ -22,6 +22,7 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import format_elapsed, format_relative_time, format_short_time
+from tocsin.cli.display.empty_lists import describe_empty_list
 from tocsin.cli.display.output import (
     Cells,
     Item,
@@ -123,7 +124,7 @@ def list_executions(
     list_items(
         server, "/executions", params, table, format_row,
         limit=None if everything else limit, as_json=as_json,
-        empty_message="there are no such runs", limit_note=NEWEST_NOTE,
+        empty_message=describe_empty_list("runs", params), limit_note=NEWEST_NOTE,
     )  # fmt: skip
 
 

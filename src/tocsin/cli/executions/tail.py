@@ -165,7 +165,7 @@ class ExecutionTail:
         name_cell.truncate(min(self._name_width, max_width), overflow="ellipsis", pad=True)
         line.append_text(name_cell).append("  ")
         if execution.get("finished_at") is None:
-            result = Text(f"retrying {failure_cause(execution)}", style="yellow")
+            result = Text(f"retrying after {failure_cause(execution)}", style="yellow")
         else:
             result = format_outcome(execution, now_ms())
         result.pad_right(max(0, 18 - result.cell_len))

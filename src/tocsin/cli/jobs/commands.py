@@ -20,6 +20,7 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.display.empty_lists import describe_empty_list
 from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
     Cells,
@@ -175,7 +176,7 @@ def list_jobs(
     list_items(
         server, "/jobs", params, table, _format_health_row if shows_health else format_row,
         limit=most, as_json=as_json,
-        empty_message="there are no such jobs", limit_note=FIRST_NOTE,
+        empty_message=describe_empty_list("jobs", params), limit_note=FIRST_NOTE,
     )  # fmt: skip
 
 

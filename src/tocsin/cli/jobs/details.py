@@ -29,19 +29,13 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.parents import add_parent_rows, add_wait_rows
 from tocsin.cli.jobs.periods import format_undone
+from tocsin.cli.jobs.policies import add_policy_rows
 from tocsin.cli.runners.results import is_command_result, print_command_result
 from tocsin.domain.instant import Millis
+from tocsin.domain.restart_advice import without_advice
 
 _MAX_BODY = 2_000
 _OUTPUT_LINES = 10
-_REASONS = {
-    "superseded": "a user marked its period, or started another run for it",
-    "replaced": "the job's next run took its place",
-    "parent_skipped": "a parent skipped this time, after an overlap or a misfire",
-    "not_needed": "the original of a standby has run",
-    "restored": "Tocsin was restored from a backup, after which this may have run",
-}
-"""The reasons whose names do not explain them."""
 _VALUES = {"params": "Parameters", "inherited": "Inherited", "outputs": "Outputs"}
 _SHOWN_LINES = 10
 _HOLDS = (("Resumes", "paused_until"), ("Skips", "skipped_fire_at"))
@@ -105,7 +99,7 @@ def print_job(job: Item) -> None:
         table.add("" if index else "Parameters", Text(_format_parameter(name, declared)))
     if warning := job.get("warning"):
         table.add("Warning", Text(warning, style="yellow"))
-    _add_policy_rows(table, job)
+    add_policy_rows(table, job)
     add_number_rows(table, job)
     if outputs := job.get("outputs"):
         table.add("Outputs", ", ".join(outputs))
@@ -144,15 +138,43 @@ def print_job(job: Item) -> None:
     table.print()
 
 
+def print_result(execution: Item) -> None:
+    """Print how a run has ended, its output and its id."""
+    out, latest = console(), execution.get("latest_attempt") or {}
+    heading = _format_run_heading(execution, now_ms())
+    if (duration_ms := execution.get("duration_ms")) is not None:
+        heading.append(f"  in {format_elapsed(duration_ms)}", style="dim")
+    out.print(heading, soft_wrap=True)
+    has_failed = execution.get("state") != "succeeded"
+    if has_failed and (cause := execution.get("error") or execution.get("reason_text")):
+        advice = cause.removeprefix(without_advice(cause))
+        out.print(Text(latest.get("cause") or cause, style="red") + advice, soft_wrap=True)
+    if warning := latest.get("warning"):
+        out.print(Text(f"warning: {warning}", style="yellow"), soft_wrap=True)
+    _print_output(execution)
+    details = (execution.get("attempts") or [{}])[-1].get("details", {})
+    if "runners" in details and is_command_result(details):
+        print_command_result(details)
+    for name, value in execution.get("outputs", {}).items():
+        out.print(Text("output ").append_text(_format_value(name, value)), soft_wrap=True)
+    out.print(Text(f"\ntocsin runs show {execution['id']}", style="dim"), soft_wrap=True)
+
+
+def _format_run_heading(execution: Item, now: Millis) -> Text:
+    name = Text(str(execution.get("job_name")), style="bold")
+    return Text.assemble(name, "  ", format_outcome(execution, now))
+
+
+def _print_detail(name: str, value: object) -> None:
+    console().print(Text(f"\n{_format_field_label(name)}:", style="bold"))
+    console().print(Text(_format_field_value(value).rstrip()), soft_wrap=True)
+
+
 def print_execution(execution: Item) -> None:
     """Print an execution with its attempts."""
     now = now_ms()
     out = console()
-    out.print(
-        Text(str(execution.get("job_name")), style="bold")
-        .append("  ")
-        .append_text(format_outcome(execution, now))
-    )
+    out.print(_format_run_heading(execution, now))
     out.print()
     table = DetailView()
     table.add("Id", str(execution.get("id")))
@@ -195,7 +217,7 @@ def print_execution(execution: Item) -> None:
     if of := execution.get("retry_of"):
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):
-        table.add("Reason", f"{reason}: {_REASONS[reason]}" if reason in _REASONS else str(reason))
+        table.add("Reason", execution.get("reason_text") or reason)
     add_wait_rows(table, execution, now)
     if wait := execution.get("pool_wait"):
         table.add("Waiting for", Text(f"the pool {wait['pool']}: {wait['description']}"))
@@ -203,7 +225,7 @@ def print_execution(execution: Item) -> None:
         table.add("", f"number {wait['position']} in the queue, which it entered {entered}")
     if until := execution.get("skipped_until"):
         count = execution.get("skipped_count")
-        table.add("Stands for", f"{count} runs up to {until}")
+        table.add("Stands for", f"{count} runs up to {format_in_zone(until, None)}")
     latest = execution.get("latest_attempt") or {}
     if host := latest.get("host"):
         table.add("Host", single_line(host))
@@ -242,8 +264,7 @@ def print_execution(execution: Item) -> None:
         if "outputs" in execution:
             details = {name: value for name, value in details.items() if name != "outputs"}
         for name, value in details.items():
-            out.print(Text(f"\n{_format_field_label(name)}:", style="bold"))
-            out.print(Text(_format_field_value(value).rstrip()), soft_wrap=True)
+            _print_detail(name, value)
     current = (execution.get("open_attempt") or {}).get("details", {})
     current = {"worker": "", **current}  # A rolling run has its hosts before one has taken it.
     if "runners" in current and is_command_result(current):
@@ -304,7 +325,7 @@ def _format_schedule_details(schedule: Item) -> str:
     parts = [format_schedule(schedule)]
     for name, word in (("anchor", "from"), ("starts_at", "starts"), ("ends_at", "ends")):
         if value := schedule.get(name):
-            parts.append(f"{word} {value}")
+            parts.append(f"{word} {format_in_zone(value, None)}")
     if schedule.get("jitter") not in (None, "0s"):
         parts.append(f"jitter {schedule['jitter']}")
     return ", ".join(parts)
@@ -327,9 +348,9 @@ def _format_next_fire(job: Item, now: Millis) -> list[tuple[str, str | Text]]:
         return [("Next run", Text("none", style="dim"))]
     lines: list[tuple[str, str | Text]] = [("Next run", format_timestamp(at, now))]
     zone = (job.get("schedule") or {}).get("timezone")
-    if zone and zone != "UTC":
-        with suppress(ValueError):  # a zone that this machine does not know
-            lines.append(("", Text(format_in_zone(at, load_zone(zone)), style="dim")))
+    with suppress(ValueError):  # a zone that this machine does not know
+        if zone and (own := format_in_zone(at, load_zone(zone))) != format_in_zone(at, None):
+            lines.append(("", Text(own, style="dim")))
     return lines
 
 
@@ -383,33 +404,3 @@ def _format_field_label(field: str) -> str:
 
 def _format_field_value(value: object) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
-
-
-def _add_policy_rows(table: DetailView, job: Item) -> None:
-    from tocsin.domain.targets.registry import target_class  # Slow to import.
-
-    retry, target = job.get("retry") or {}, job.get("target") or {}
-    kind = target_class(target)
-    if attempts := retry.get("max_attempts"):
-        text = f"up to {attempts} attempts"
-        if attempts > 1:
-            text = (
-                f"{text}, waiting {retry.get('initial')}, ×{retry.get('factor'):g} up to "  # noqa: RUF001
-                f"{retry.get('max')}, ±{100 * (retry.get('jitter') or 0):g} %"
-            )
-            table.add("Retry", text)
-            table.add("", Text(kind.describe_retries(target, retry.get("on") or ()), style="dim"))
-        else:
-            table.add("Retry", "never")
-    misfire = job.get("misfire") or {}
-    if policy := misfire.get("policy"):
-        text = f"{policy}, at most {misfire.get('max')}" if policy == "all" else str(policy)
-        if grace := misfire.get("grace"):
-            text += f", grace {grace}"
-        table.add("Misfire", text)
-    table.add("Overlap", str(job.get("overlap")))
-    if pool := job.get("pool"):
-        table.add("Pool", str(pool))
-    table.add("Delivery", str(job.get("delivery")).replace("_", " "))
-    if kind.uses_status_codes:
-        table.add("Success", ", ".join(job.get("success") or ()))

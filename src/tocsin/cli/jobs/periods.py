@@ -20,6 +20,7 @@ from tocsin.cli.display.output import (
     Item,
     console,
     format_state,
+    name_reason,
     print_json_lines,
     print_note,
     single_line,
@@ -128,7 +129,7 @@ def print_periods(
         for run in period.get("executions", ()) if with_runs else ():
             trigger = "repair" if run.get("repair") else run["trigger"]
             line = Text.assemble(f"  {run['id']}  {trigger:<9} ", format_state(run["state"]))
-            out.print(line.append(f" {run['reason']}" if run["reason"] else ""), soft_wrap=True)
+            out.print(line.append(f": {name_reason(run)}" if run["reason"] else ""), soft_wrap=True)
 
 
 def _format_time(period: Item, field: str, zone: tzinfo | None) -> str:

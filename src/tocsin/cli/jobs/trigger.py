@@ -27,7 +27,7 @@ from tocsin.cli.jobs.definition import (
     read_json_option,
     without_none,
 )
-from tocsin.cli.jobs.details import print_execution
+from tocsin.cli.jobs.details import print_result
 from tocsin.cli.jobs.downstream import print_chain
 from tocsin.cli.jobs.parameters import JobRef
 from tocsin.cli.remote.api import connect, resource_path
@@ -106,12 +106,12 @@ def print_new_execution(
         if counts["left_out"]:
             print_note("the job's queue is full; run this again when these have finished")
     if wait:
-        execution = wait_for_execution(client, execution)
+        execution = _wait_for_execution(client, execution, notes_end=as_json)
     name, state = execution.get("job_name"), execution.get("state")
     if as_json:
         print_json(execution)
     elif wait:
-        print_execution(execution)
+        print_result(execution)
     elif state == "skipped":
         full = execution.get("reason") == "queue_full"
         why = "its queue is full" if full else "its previous run has not finished"
@@ -123,14 +123,20 @@ def print_new_execution(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def wait_for_execution(client: Client, execution: dict[str, Any]) -> dict[str, Any]:
-    """Poll an execution until it ends, and return it. Failed attempts go to standard error."""
+def _wait_for_execution(
+    client: Client, execution: dict[str, Any], *, notes_end: bool
+) -> dict[str, Any]:
+    """Poll an execution until it ends, and return it.
+
+    Failed attempts go to standard error; the last one only with ``notes_end``.
+    """
     read = partial(client.get, resource_path("executions", execution["id"]))
     pause_s, printed = 0.05, 0
     while execution.get("finished_at") is None:
         time.sleep(pause_s)
         pause_s = min(pause_s * 1.5, 1.0)
         execution = outlast_outage(read, shown_by=f"tocsin runs show {execution['id']}")
-        print_failed_attempts(execution, printed)
+        is_left_out = execution.get("finished_at") and not notes_end
+        print_failed_attempts(execution, slice(printed, -1 if is_left_out else None))
         printed = len(execution.get("attempts") or ())
     return execution

@@ -22,6 +22,7 @@ from tocsin.cli.common.parameters import (
     note_body,
 )
 from tocsin.cli.common.times import format_relative_time
+from tocsin.cli.display.empty_lists import describe_empty_list
 from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
     Cells,
@@ -106,7 +107,7 @@ def list_monitors(
     list_items(
         server, "/monitors", params, table, format_row,
         limit=most, as_json=as_json,
-        empty_message="there are no such monitors", limit_note=FIRST_NOTE,
+        empty_message=describe_empty_list("monitors", params), limit_note=FIRST_NOTE,
     )  # fmt: skip
 
 

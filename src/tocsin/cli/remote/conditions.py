@@ -9,6 +9,7 @@ from rich.text import Text
 
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.condition import read_condition
+from tocsin.cli.display.empty_lists import describe_empty_list
 from tocsin.cli.display.output import Item, ListTable, print_note
 from tocsin.cli.remote.api import connect
 from tocsin.domain.jobs.health import UNHEALTHY
@@ -52,7 +53,7 @@ def list_by_health(
     for item, condition in rows:
         cells = [format_cell(item, now) for format_cell in columns.values()]
         table.add(condition.format_label(), item["name"], *cells, condition.format_cause())
-    table.print(f"there are no such {collection}")
+    table.print(describe_empty_list(collection, params))
     if len(rows) == limit:
         print_note(FIRST_NOTE.format(limit))
     return True

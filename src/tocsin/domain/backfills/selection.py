@@ -16,7 +16,7 @@ from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.reruns import Consent, ExclusionReason, find_exclusion_reason
 from tocsin.domain.periods.state import Cause, Period
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time
 
 MAX_DOWNSTREAM = 50
 """The maximum number of jobs that follow one backfill."""
@@ -46,7 +46,7 @@ def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Se
     if not count:
         message = f"the range has no past scheduled time; the schedule is: {schedule.describe()}"
         if schedule.anchor > since:
-            anchor = format_local_time(schedule.anchor, schedule.timezone)
+            anchor = describe_time(schedule.anchor, schedule.timezone)
             message += f", counted from {anchor}; give it an earlier anchor"
         raise InvalidInput.of("from", message, "empty")
     return schedule.between(since, until + 1)
@@ -204,7 +204,7 @@ def _describe_excess(count: int) -> str:
 
 
 def _unknown_history_error(newest: Period, timezone: str) -> InvalidInput:
-    time = format_local_time(newest.key.time, timezone)
+    time = describe_time(newest.key.time, timezone)
     if newest.reason is Cause.HISTORY_EXPIRED:
         cause = f"the history up to {time} has expired"
     else:

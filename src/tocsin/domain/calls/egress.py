@@ -23,17 +23,13 @@ from tocsin.domain.calls.private_addresses import (
     requires_network_rule,
     why_not_public,
 )
-from tocsin.domain.missing_options import MissingOptions
+from tocsin.domain.restart_advice import advise_on_address
 
 _NAME = re.compile(r"(\*\.)?[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?")
 _PORTS = re.compile(r"(\d{1,5})(?:-(\d{1,5}))?")
 _ONLY_ALLOWED = "only addresses on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
 _LOOPBACK = (parse_address("127.0.0.1"), parse_address("::1"))
-_LOCAL_NETWORKS = {
-    entry: ip_network(entry)
-    for entry in ("127.0.0.1", "::1", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")
-}
-"""What a refusal offers to allow. ``fc00::/7`` and ``100.64.0.0/10`` have metadata services."""
+_PRIVATE_NETWORKS = tuple(map(ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16")))
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -114,7 +110,7 @@ def _say_where(address: Address, special: str) -> str:
     """Say plainly where a refused address is. ``special`` is the exact reason, for rare ones."""
     if address.is_loopback:
         return "it is on the server's own machine"
-    if any(address in network for network in _LOCAL_NETWORKS.values()):
+    if any(address in network for network in _PRIVATE_NETWORKS):
         return "it is in a private network"
     return f"it is not on the public internet, because {special}"
 
@@ -147,18 +143,10 @@ class EgressRules:
     """The allowed ports; empty allows all."""
     has_allow_list: bool = False
     """Whether ``allow`` has more than the node's own address."""
-    lacks_scripts: bool = False
-    """Whether a refusal also names the option for scripts, to save a second restart."""
 
     @classmethod
     def parse(
-        cls,
-        *,
-        allow: str = "",
-        deny: str = "",
-        ports: str = "",
-        own: str = "",
-        lacks_scripts: bool = False,
+        cls, *, allow: str = "", deny: str = "", ports: str = "", own: str = ""
     ) -> EgressRules:
         """Parse the egress settings; raises ``ValueError`` for an invalid entry.
 
@@ -171,21 +159,6 @@ class EgressRules:
             only_allowed="*" in denied,
             ports=parse_ports(ports),
             has_allow_list=bool(parse_host_rules(allow)),
-            lacks_scripts=lacks_scripts,
-        )
-
-    def find_missing_options(self) -> MissingOptions:
-        """Return what a restart could allow. What an operator has denied is not offered."""
-        decided = [rule.network for rule in (*self.allow, *self.deny) if rule.port is None]
-        addresses = tuple(
-            entry
-            for entry, local in _LOCAL_NETWORKS.items()
-            if not any(other and local[0] in other and local[-1] in other for other in decided)
-        )
-        return MissingOptions(
-            addresses=() if self.only_allowed else addresses,
-            has_allow_list=self.has_allow_list,
-            scripts=self.lacks_scripts,
         )
 
     def why_forbidden(self, host: str, port: int, address: str) -> str | None:
@@ -254,14 +227,8 @@ class EgressRules:
 
     def _refuse(self, reason: str, host: str, port: int, address: Address | None) -> str:
         """Word the refusal of a destination that an entry of the allow list would permit."""
-        missing = self.find_missing_options()
-        is_covered = (
-            address is not None
-            and any(address in _LOCAL_NETWORKS[entry] for entry in missing.addresses)
-            and self._check_port(port) is None
-        )
         entry = _narrowest_entry(host, port, address)
-        return f"{reason}.{missing.advise_on_address(entry, is_covered=is_covered)}"
+        return f"{reason}.{advise_on_address(entry, has_allow_list=self.has_allow_list)}"
 
     def _check_port(self, port: int) -> str | None:
         if not self.ports or any(port in ports for ports in self.ports):

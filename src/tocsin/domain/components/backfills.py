@@ -8,7 +8,7 @@ from tocsin.domain.backfills.pacing import is_paused_by_job
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time, format_local_time
 
 
 def is_watched(backfill: Backfill, job: Job) -> bool:
@@ -31,7 +31,7 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         if not backfill.running and backfill.remaining:
             causes.append(f"{name} has stopped after too many failures")
         first = failures[0]
-        period = format_local_time(first.fire_time, backfill.timezone)
+        period = describe_time(first.fire_time, backfill.timezone)
         causes.append(f"The run for {period} failed: {first.error}")
     if not causes or not is_watched(backfill, job):
         return None

@@ -4,7 +4,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from tocsin.domain.components.problem import CERTIFICATE_EXPIRING, Problem
-from tocsin.domain.instant import DAY, Millis, format_instant
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.schedule.zones import describe_time
 
 WARN_BEFORE: Millis = 14 * DAY
 """Or a fifth of the lifetime if that is less, since short-lived ones are renewed later."""
@@ -36,6 +37,6 @@ def check_certificate(
             namespace=namespace,
             critical=left <= warn_before // CRITICAL_SHARE,
             cause=f"The certificate {validity.subject} {'expires' if left > 0 else 'expired'} at "
-            f"{format_instant(validity.ends_at)}",
+            f"{describe_time(validity.ends_at, 'UTC')}",
             remedy=remedy,
         )

@@ -2,7 +2,8 @@
 
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.components.problem import KEY_EXPIRING, Problem
-from tocsin.domain.instant import DAY, Millis, format_instant
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.schedule.zones import describe_time
 
 WARN_BEFORE: Millis = 14 * DAY
 """Or a fifth of the lifetime if that is less."""
@@ -25,7 +26,7 @@ def check_key(key: ApiKey, now: Millis) -> Problem | None:
         key.name,
         namespace=None if key.grant.all_namespaces else key.grant.namespace,
         cause=f"The API key was used recently, and {'expires' if left > 0 else 'expired'} at "
-        f"{format_instant(key.expires_at)}",
+        f"{describe_time(key.expires_at, 'UTC')}",
         remedy="Create a new key with the same name, give it to the programs that use this one, "
         "and then run "
         f"`tocsin keys revoke {key.id}`. Rotating a key does not extend its lifetime.",

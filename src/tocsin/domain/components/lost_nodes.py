@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.components.problem import NODE_LOST, Problem
 from tocsin.domain.instant import Millis
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time
 from tocsin.domain.value import Value
 
 STAYS = "stays"
@@ -55,7 +55,7 @@ def _is_replaced(node: LostNode, start: NodeStart) -> bool:
 
 def lost_node_problem(node: LostNode, timezone: str) -> Problem:
     """Describe a node on PostgreSQL that has not returned."""
-    last_seen = format_local_time(node.last_seen // 1_000 * 1_000, timezone)
+    last_seen = describe_time(node.last_seen, timezone)
     return NODE_LOST.problem(
         node.start.name,
         since=node.last_seen,

@@ -1,6 +1,6 @@
 """The warnings about undone work that no job's incident reports."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
 
@@ -12,7 +12,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.descriptions import describe_period
 from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import MAX_ENTRIES
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time, format_local_time
 from tocsin.domain.wording.phrases import format_namespace_option
 
 SAME_CAUSE_WITHIN: Millis = DAY
@@ -37,7 +37,7 @@ def select_news(added: Sequence[Period], earlier: Sequence[Period]) -> list[Peri
 
 def dropped_work_problem(job: Job, periods: Sequence[Period], now: Millis) -> Problem:
     """Describe periods that got on the list of undone work while their job had no incident."""
-    first = _format_time(job, periods[0].key.time)
+    first = _format_time(job, periods[0].key.time, describe_time)
     more = f" and {len(periods) - 1:,} more" if len(periods) > 1 else ""
     problem = WORK_DROPPED.problem(
         job.name,
@@ -82,11 +82,13 @@ def _format_repair(job: Job, periods: Sequence[Period]) -> str:
     return f"tocsin jobs repair {selection}{format_namespace_option(job.namespace)}"
 
 
-def _format_time(job: Job, time: Millis) -> str:
+def _format_time(
+    job: Job, time: Millis, formatter: Callable[[Millis, str], str] = format_local_time
+) -> str:
     try:
-        return format_local_time(time, job.spec.schedule.timezone)
+        return formatter(time, job.spec.schedule.timezone)
     except ValueError:  # An unknown time zone must not fail the transaction.
-        return format_local_time(time, "UTC")
+        return formatter(time, "UTC")
 
 
 def _explain(period: Period) -> str:
@@ -100,7 +102,7 @@ def _explain(period: Period) -> str:
 
 def incomplete_parent_problem(child: Job, times: Sequence[Millis], now: Millis) -> Problem:
     """Describe a child that has started although its parents have entries for some times."""
-    first = _format_time(child, min(times))
+    first = _format_time(child, min(times), describe_time)
     more = f" and {len(times) - 1:,} more" if len(times) > 1 else ""
     problem = PARENT_INCOMPLETE.problem(
         child.name,

@@ -12,8 +12,9 @@ from tocsin.domain.components.problem import (
     DELIVERY_REFUSED,
     Problem,
 )
-from tocsin.domain.instant import MINUTE, Millis, format_instant
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.schedule.zones import describe_time
 from tocsin.domain.value import Value
 
 PROBLEM_LASTS: Final[Millis] = 15 * MINUTE
@@ -58,7 +59,7 @@ class FailureCount(Value, frozen=True, kw_only=True):
         return replace(self, count=self.count - part.count) if self.count > part.count else None
 
     def __str__(self) -> str:
-        first, last = format_instant(self.first_at), format_instant(self.last_at)
+        first, last = describe_time(self.first_at, "UTC"), describe_time(self.last_at, "UTC")
         if self.count == 1:
             return f"1 delivery at {last}"
         return f"{self.count:,} deliveries from {first} to {last}"

@@ -8,7 +8,7 @@ from tocsin.domain.executions.unknown_outcomes import broke_bound
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.state import Cause, DoubtKind, Period, PeriodState
 from tocsin.domain.periods.tracking import OwedRange
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time, format_local_time
 from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.wording.runs import describe_outage
 
@@ -60,14 +60,15 @@ _DOUBTS: Mapping[DoubtKind, str] = {
 }
 
 
-def format_period(job: Job, period: Period) -> str:
+def format_period(job: Job, period: Period, *, for_command: bool = False) -> str:
     """Format a period's time in the zone in which it has the date that the job sends."""
-    return format_local_time(period.key.time, period.former_timezone or job.spec.schedule.timezone)
+    formatter = format_local_time if for_command else describe_time
+    return formatter(period.key.time, period.former_timezone or job.spec.schedule.timezone)
 
 
 def describe_range(owed: OwedRange, timezone: str) -> str:
     """Say which times a pause has put on the list."""
-    first, last = (format_local_time(time, timezone) for time in (owed.first, owed.last))
+    first, last = (describe_time(time, timezone) for time in (owed.first, owed.last))
     return f"The job was paused for {owed.periods:,} runs, from {first} to {last}. {NO_CALL}"
 
 

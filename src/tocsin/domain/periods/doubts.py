@@ -30,7 +30,7 @@ from tocsin.domain.periods.spans import find_date, find_own_span, find_span, lis
 from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Doubt, DoubtKind, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import find_track, is_dated, is_tracked_run, tracks_schedule
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time
 
 _NOT_DONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED})
 
@@ -310,7 +310,7 @@ def _find_new_time(history: _History, period: Period) -> Iterator[Doubt]:
         return
     if not was_scheduled(job, history.reader.list_past_schedules(job), key.time):
         with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-            counterpart = format_local_time(at, job.spec.schedule.timezone)
+            counterpart = describe_time(at, job.spec.schedule.timezone)
             yield Doubt(DoubtKind.COUNTERPART, job.updated_at, counterpart)
 
 

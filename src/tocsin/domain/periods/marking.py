@@ -19,7 +19,7 @@ from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES, Entry
 from tocsin.domain.periods.windows import load_periods_between
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time
 
 MAX_DESCENDANTS = 100
 """The most descendants that are searched for periods to mark together with a parent's."""
@@ -152,4 +152,4 @@ def as_success(job: Job, key: PeriodKey, at: Millis, origin: str | None = None) 
 
 
 def _name(job: Job, time: Millis) -> str:
-    return f"the period {format_local_time(time, job.spec.schedule.timezone)} of {job.name}"
+    return f"the period {describe_time(time, job.spec.schedule.timezone)} of {job.name}"

@@ -23,7 +23,7 @@ from tocsin.domain.periods.marks import Mark, MarkKind, Pause
 from tocsin.domain.periods.reader import MonitorRecord, PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState, apply_mark
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time
 from tocsin.domain.sources.deadlines import hold_deadline
 
 MAX_CHILDREN = 1_000
@@ -82,7 +82,7 @@ def require_markable(
     periods = load_monitor_periods(reader, parent, [key.time for key in keys])
     schedules = [schedule, *(old.schedule for old in reader.list_past_schedules(parent.subject))]
     for key in keys:
-        name, period = format_local_time(key.time, schedule.timezone), periods[key.time]
+        name, period = describe_time(key.time, schedule.timezone), periods[key.time]
         is_reached = key.time <= (schedule.next_after(reader.now) or reader.now)
         if not (key.is_regular and is_reached and any(own.fires_at(key.time) for own in schedules)):
             raise InvalidInput.of("periods", f"{name} is neither a past period nor the next one")

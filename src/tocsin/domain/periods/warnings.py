@@ -32,7 +32,7 @@ from tocsin.domain.periods.same_work import ENDED, find_pending_time, find_repea
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import Entry, find_latest_period, find_track
 from tocsin.domain.runners.command_runs import list_drained
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time, format_local_time
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.wording.phrases import count_noun, list_names
 
@@ -116,12 +116,12 @@ def warn_of_waiting_retry(job: Job, run: Execution, now: Millis) -> str:
     if run.waits_for_pool:
         when = f"comes when the pool {job.spec.pool} has room"
     elif (retry_at := run.available_at or 0) > now + SECOND:
-        when = f"comes at {_format(job, retry_at // SECOND * SECOND)}"
+        when = f"comes at {_format(job, retry_at)}"
         if keeps_delays(job.spec) and start_retry_early(run, now):
             when += f"; to start it now, use `tocsin runs retry {run.id}`"
     else:
         when = "starts now"
-    time = _format(job, run.logical_time // SECOND * SECOND)
+    time = _format(job, run.logical_time)
     return f"no new run was created: the run for {time} was waiting for its retry, which {when}"
 
 
@@ -284,7 +284,7 @@ def warn_of_unstarted_children(job: Job, run: Execution, children: Sequence[Job]
     warning = f"this run does not start {list_names(names[:5], len(names[5:]))}"
     if job.spec.schedule.is_on_demand and not any(map(is_started_by_first_parent, children)):
         return [warning]
-    date = "" if run.original_fire_time is None else f" --for {_format(job, run.logical_time)}"
+    date = "" if run.original_fire_time is None else f" --for {_as_argument(job, run.logical_time)}"
     command = f"tocsin jobs trigger {job.name}{date} --downstream"
     return [f"{warning}; to run the whole chain, use `{command}`"]
 
@@ -322,6 +322,7 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
     if effect.repeat:
         # Each time is shown in its schedule's zone, where it has the date that the job sends.
         was, again = _format(old, effect.repeat[0]), _format(job, effect.repeat[1])
+        argument = _as_argument(job, effect.repeat[1])
         outcome, choice = f"and runs again at {again}", ""
         if effect.prevented:
             prevented = " or ".join(_format(job, time) for time in effect.prevented)
@@ -329,14 +330,14 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
             choice = f"; to let it start, use `tocsin jobs unskip {job.name}`"
         yield (
             f"the job was due {effect.span} at {was}, {outcome}; to skip that run after this "
-            f"change, use `tocsin jobs mark {job.name} skipped {again} --downstream`{choice}"
+            f"change, use `tocsin jobs mark {job.name} skipped {argument} --downstream`{choice}"
         )
     if effect.unused:
         yield (
             f"the job has had its run {effect.span}, so it does not use the result of "
             f"{job.spec.after[0].name} for {_format(job, effect.unused)}; to use that too, run "
-            f"`tocsin jobs trigger {job.name} --for {_format(job, effect.unused)} --downstream` "
-            "after that time"
+            f"`tocsin jobs trigger {job.name} --for {_as_argument(job, effect.unused)} "
+            "--downstream` after that time"
         )
     if effect.late:
         late = _format(job, effect.late[0])
@@ -357,12 +358,12 @@ def _describe_effect(old: Job, job: Job, effect: Effect) -> Iterator[str]:
     if effect.called:
         outcome = "this does not undo it" if job.status in ENDED else "will make another"
         yield f"{_describe_call(job, effect.called)}, and {outcome}"
-    for lost in (_format(job, time) for time in effect.lost):
-        loss = f"the job loses a run {effect.span}, because {lost} has passed"
+    for lost in effect.lost:
+        loss = f"the job loses a run {effect.span}, because {_format(job, lost)} has passed"
         if job.spec.target.uses_since:  # Its next window includes that time.
             yield loss
         else:
-            command = f"tocsin jobs repair {job.name} --period {lost}"
+            command = f"tocsin jobs repair {job.name} --period {_as_argument(job, lost)}"
             yield f"{loss}; to run it after this change, use `{command}`"
     if count := effect.entries:
         work = count_noun(count, "undone period")
@@ -382,4 +383,8 @@ def _name(job: Job, times: Collection[Millis]) -> str:
 
 
 def _format(job: Job, time: Millis) -> str:
+    return describe_time(time, job.spec.schedule.timezone)
+
+
+def _as_argument(job: Job, time: Millis) -> str:
     return format_local_time(time, job.spec.schedule.timezone)

@@ -5,7 +5,8 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from tocsin.domain.access.credentials import Credential
-from tocsin.domain.instant import DAY, Millis, format_instant
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.schedule.zones import describe_time
 from tocsin.domain.value import Value
 
 HELD = "this installation was restored from a backup, and starts no work until an admin releases it"
@@ -68,7 +69,7 @@ class Restore(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     def describe_backup(self) -> str:
         """Name the backup by its time."""
-        return f"a backup of {format_instant(self.backup_at // 1_000 * 1_000)}"
+        return f"a backup of {describe_time(self.backup_at, 'UTC')}"
 
 
 class AffectedJob(NamedTuple):

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from difflib import get_close_matches
 
+from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.runners.model import SERVER_LABEL, Runner
 from tocsin.domain.targets.command import CommandTarget
@@ -32,6 +33,17 @@ def describe_removal(job: Job) -> str:
     if isinstance(job.spec.target, FunctionTarget):
         return "its program no longer declares the job"
     return "its file set or its program no longer declares the job"
+
+
+def require_possible_selector(target: CommandTarget, registered: Sequence[Runner]) -> None:
+    """Raise ``InvalidInput`` if a target names several runners, and so can match none of them."""
+    names = sorted({runner.name for runner in registered}.intersection(target.runner))
+    if len(names) > 1 and not any(runner.is_selected_by(target) for runner in registered):
+        message = (
+            f"names the runners {', '.join(names)}, but one runner must have all entries; "
+            "give them a shared label, and enter only that"
+        )
+        raise InvalidInput.of("target.runner", message, "several_runners")
 
 
 def runner_warning(

@@ -9,7 +9,7 @@ from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
 from tocsin.domain.schedule.dialects import CronTranslation, translate_dialects
 from tocsin.domain.schedule.jitter_and_bounds import Schedule
 from tocsin.domain.schedule.kinds import Cron, OnCalendar
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import describe_time
 
 _LONG_NAME = re.compile(
     r"\b((mon|tues|wednes|thurs|fri|satur|sun)day|tues|thurs?|january|february|march|april|june"
@@ -88,9 +88,7 @@ def _describe_next_fire(translation: CronTranslation, timezone: str, now: Millis
         ends_at=None if end is None else parse_instant(end),
     ).next_after(now)
     return (
-        f" (next at {format_local_time(found, timezone)})"
-        if found
-        else " (all its runs have passed)"
+        f" (next at {describe_time(found, timezone)})" if found else " (all its runs have passed)"
     )
 
 

@@ -254,7 +254,8 @@ def _read_kind(
     if instant is not None and instant < now - at_grace and not unchanged:
         reader.reject(
             "at",
-            f"{format_instant(instant)} is in the past; the current time is {format_instant(now)}",
+            f"{format_instant(instant)} is in the past; "
+            f"the current time is {format_instant(now // 1_000 * 1_000)}",
             "in_the_past",
         )
     if expression is not None:

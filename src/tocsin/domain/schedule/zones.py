@@ -134,6 +134,13 @@ def format_local_time(instant: Millis, zone_name: str) -> str:
     return local.isoformat()
 
 
+def describe_time(instant: Millis, zone_name: str) -> str:
+    """Format an instant for a sentence: ``2026-12-24 19:00 CET``, with any whole seconds."""
+    second = min(instant // 1_000, _LAST_PROBE)
+    local = datetime.fromtimestamp(second, zone_offsets(zone_name).zone)
+    return f"{local:%Y-%m-%d %H:%M:%S %Z}" if local.second else f"{local:%Y-%m-%d %H:%M %Z}"
+
+
 def local_day(instant: Millis, zone_name: str) -> tuple[Millis, Millis]:
     """Return the first and the last instant of the local day that includes an instant."""
     start = to_local_datetime(instant, zone_name).replace(

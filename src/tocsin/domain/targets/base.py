@@ -56,8 +56,6 @@ class Target(Value, frozen=True, gc=False):
     """Whether a trigger may pass a body."""
     supports_trial: ClassVar[bool] = True
     """Whether a node can make a test call before the job is saved."""
-    uses_status_codes: ClassVar[bool] = True
-    """Whether the job's ``success`` applies."""
     has_output: ClassVar[bool] = True
     """Whether a run has a response or output, in which numbers can be found."""
     template_fields: ClassVar[tuple[str, ...]] = ()
@@ -211,6 +209,13 @@ class Target(Value, frozen=True, gc=False):
     def describe_retries(cls, data: Mapping[str, Any], conditions: Sequence[str]) -> str:  # noqa: ARG003
         """Say which failures of an encoded target are retried, given the job's ``retry.on``."""
         return f"on {', '.join(conditions)}"
+
+    @classmethod
+    def summarize_retries(
+        cls, data: Mapping[str, Any], conditions: Sequence[str], attempts: int  # noqa: ARG003
+    ) -> str:  # fmt: skip
+        """Say in a plain clause what the default retries of an encoded target do."""
+        return f"makes up to {attempts} attempts" if attempts > 1 else "is not retried"
 
     @property
     def time_limit(self) -> Millis | None:

@@ -45,7 +45,6 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     required_action: ClassVar[Action | None] = Action.COMMAND
     accepts_input: ClassVar[bool] = False
     supports_trial: ClassVar[bool] = False
-    uses_status_codes: ClassVar[bool] = False
 
     command: str
     runner: tuple[str, ...]
@@ -172,8 +171,19 @@ class CommandTarget(Target, frozen=True, kw_only=True):
         if data.get("on_silence") == "retry":
             causes.append("silence")
         return (
-            f"on {', '.join(causes)}" if causes else "not if the command fails; see --retry-on exit"
+            f"on {', '.join(causes)}"
+            if causes
+            else "only if the command could not start; see --retry-on exit"
         )
+
+    @classmethod
+    @override
+    def summarize_retries(
+        cls, data: Mapping[str, Any], conditions: Sequence[str], attempts: int
+    ) -> str:
+        if {"exit", EXIT_STATUS}.isdisjoint(conditions):
+            return "is not retried if the command fails"
+        return super().summarize_retries(data, conditions, attempts)
 
     @property
     @override

@@ -7,7 +7,7 @@ from typing import Final
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import Millis
-from tocsin.domain.missing_options import without_advice
+from tocsin.domain.restart_advice import without_advice
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.value import Value
 

@@ -27,7 +27,7 @@ WHY_WORDS: Mapping[str, str] = {
     Cause.SUCCEEDED: "succeeded",
     Cause.WINDOW: "left to a later run's window",
     Cause.STANDBY: "left to a standby",
-    Cause.UNCONFIRMED: "outcome unknown",
+    Cause.UNCONFIRMED: "unconfirmed",
     Cause.FAILED: "failed",
     Cause.MISSED: "no report",
     Cause.CANCELLED: "cancelled",

@@ -28,7 +28,7 @@ MAX_DOCUMENTS = 1_000
 READ_ONLY: Final = frozenset(
     {
         "name", "version", "created_at", "updated_at", "error", "last_delivery", "active", "until",
-        "next_at",
+        "next_at", "quick",
     }
 )  # fmt: skip
 

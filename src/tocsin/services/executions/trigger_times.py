@@ -16,7 +16,7 @@ from tocsin.domain.periods.starts import find_timezone_of
 from tocsin.domain.periods.state import Period, Status
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import moved_time, nominal_schedule
-from tocsin.domain.schedule.zones import format_local_time, local_day
+from tocsin.domain.schedule.zones import describe_time, format_local_time, local_day
 from tocsin.services.common.local_times import read_local_time
 
 _FIELD = "fire_time"
@@ -36,7 +36,7 @@ def read_past_time(reader: PeriodReader, job: Job, text: str) -> Millis:
     schedule = job.spec.schedule
     instant = read_period_time(reader, job, schedule, text, _FIELD)
     if instant > reader.now:
-        when = format_local_time(instant, schedule.timezone)
+        when = describe_time(instant, schedule.timezone)
         if instant > read_local_time(text, _FIELD, schedule.timezone)[1]:
             when = f"the run of {text.strip()} was moved to {when}, which"
         raise InvalidInput.of(_FIELD, f"{when} is in the future; give a time that has passed")

@@ -14,7 +14,10 @@ from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.runners.managed_jobs import mark_managed
+from tocsin.domain.runners.model import Runner
+from tocsin.domain.runners.warnings import require_possible_selector
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.pacing import cooperatively
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import load_calendars
@@ -44,6 +47,7 @@ from tocsin.store.port import (
     NodeReader,
 )
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.port.runners import RunnerReader
 
 EAGER_GUARD_SIZE = 20
 """From this many jobs, reading the format costs less than searching each job for new features."""
@@ -53,7 +57,7 @@ BATCH_SLICE = 1_000
 
 
 class _Store(
-    ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, NodeReader, Protocol
+    ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, NodeReader, RunnerReader, Protocol
 ): ...
 
 
@@ -174,6 +178,7 @@ class CreationValidator(ScopedService):
         pools: set[str] | None = None
         calendars: Mapping[str, OpenDays] = {}
         channels: Sequence[Document] = ()
+        runners: Sequence[Runner] | None = None
         handlers = HandlerFinder(self._store, self._scope)
         if named := named_parents(items):
             parents = parents or ParentFinder(self._store, self._scope)
@@ -212,6 +217,10 @@ class CreationValidator(ScopedService):
                     if pools is None:
                         pools = await load_pool_names(self._store, self._scope.namespace)
                     require_pool(pool, pools)
+                if isinstance(spec.target, CommandTarget) and spec.target.runner[1:]:
+                    if runners is None:
+                        runners = await self._store.list_runners(self._scope.namespace)
+                    require_possible_selector(spec.target, runners)
                 if spec.notify_output:
                     channels = channels or await self._store.list_documents(
                         self._scope.namespace, DocumentKind.CHANNEL

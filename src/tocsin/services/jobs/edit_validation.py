@@ -9,8 +9,10 @@ from tocsin.domain.calendars.lost_work import require_no_lost_work
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec
+from tocsin.domain.runners.warnings import require_possible_selector
 from tocsin.domain.schedule.pinned_runs import keep_pins
 from tocsin.domain.targets.base import Target
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.scope import ScopedService
@@ -105,6 +107,10 @@ class EditValidator(ScopedService):
         use = spec.target.credential_use()
         if use is not None and use != (previous and previous.credential_use()):
             await CredentialCatalog(self._store).require(namespace, use)
+        target = spec.target
+        is_changed = previous is not None and target != previous
+        if isinstance(target, CommandTarget) and target.runner[1:] and is_changed:
+            require_possible_selector(target, await self._store.list_runners(namespace))
         if spec.pool is not None:
             require_pool(spec.pool, await load_pool_names(self._store, namespace))
         if names := spec.notify_output:

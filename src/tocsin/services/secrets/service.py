@@ -3,8 +3,8 @@
 import base64
 import binascii
 import os
-from collections import Counter
-from collections.abc import Awaitable, Callable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Awaitable, Callable, MutableSequence, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Protocol
@@ -67,6 +67,8 @@ class SecretView:
     """When the previous value stops signing, if it still signs."""
     used_by: int
     """How many jobs use it."""
+    documents: Sequence[Document]
+    """The credentials and channels that use it."""
     source: str | None
     in_body: bool
     error: str | None
@@ -103,9 +105,9 @@ class SecretService(AuditedService[_Store]):
 
     async def list(self, namespace: str) -> Sequence[SecretView]:
         """List the metadata of a namespace's secrets, ordered by name."""
-        uses = await self._count_uses(namespace)
+        uses, documents = await self._count_uses(namespace), await self._list_documents(namespace)
         return [
-            self._build_view(stored, uses.get(stored.name, 0))
+            self._build_view(stored, uses[stored.name], documents[stored.name])
             for stored in await self._store.list_secrets()
             if stored.namespace == namespace and stored.name != SIGNING
         ]
@@ -157,8 +159,8 @@ class SecretService(AuditedService[_Store]):
         before, after = await self._change_with_retry(namespace, name, change, "secret.set")
         with suppress(SecretUnavailable):  # The view reports it.
             await self._vault.ensure_loaded(namespace, [name])
-        uses = await self._count_uses(namespace)
-        return self._build_view(after, uses.get(name, 0)), before is None
+        uses, documents = await self._count_uses(namespace), await self._list_documents(namespace)
+        return self._build_view(after, uses[name], documents[name]), before is None
 
     async def _check_source(self, namespace: str, text: str) -> str:
         try:
@@ -186,7 +188,7 @@ class SecretService(AuditedService[_Store]):
                     f"{jobs} the secret {name}; change them first, or delete it with force=true",
                     code="secret_in_use",
                 )
-            if user := await self._find_document_using(namespace, name):
+            for user in (await self._list_documents(namespace))[name]:
                 raise Conflict(
                     f"the {user.kind} {user.name} uses the secret {name}; change it first, or "
                     "delete the secret with force=true",
@@ -201,14 +203,16 @@ class SecretService(AuditedService[_Store]):
         users = await self._store.find_users(namespace, SECRET)
         return Counter(user.reference.name for user in users)
 
-    async def _find_document_using(self, namespace: str, name: str) -> Document | None:
+    async def _list_documents(self, namespace: str) -> defaultdict[str, MutableSequence[Document]]:
+        """Return the credentials and channels that use each secret, by its name."""
+        found: defaultdict[str, MutableSequence[Document]] = defaultdict(list)
         for credential in await self._store.list_documents(namespace, DocumentKind.CREDENTIAL):
-            if name in dict(Credential.from_json(credential.data).secret_refs()).values():
-                return credential
-        for credential in await self._store.list_documents(namespace, DocumentKind.CHANNEL):
-            if name in ChannelSecrets(decrypted_settings(credential, self._cipher)).names:
-                return credential
-        return None
+            for name in {name for _, name in Credential.from_json(credential.data).secret_refs()}:
+                found[name].append(credential)
+        for channel in await self._store.list_documents(namespace, DocumentKind.CHANNEL):
+            for name in ChannelSecrets(decrypted_settings(channel, self._cipher)).names:
+                found[name].append(channel)
+        return found
 
     async def reencrypt_all(self, done: int = 0, unreadable: Sequence[str] = ()) -> int:
         """Re-encrypt secrets with the current master key, and return how many changed.
@@ -395,7 +399,9 @@ class SecretService(AuditedService[_Store]):
             )
         return self._cipher
 
-    def _build_view(self, stored: StoredSecret, used_by: int) -> SecretView:
+    def _build_view(
+        self, stored: StoredSecret, used_by: int, documents: Sequence[Document]
+    ) -> SecretView:
         external = self._vault.external.secrets.get((stored.namespace, stored.name))
         return SecretView(
             name=stored.name,
@@ -404,6 +410,7 @@ class SecretService(AuditedService[_Store]):
             updated_at=stored.updated_at,
             previous_until=_previous_value_expiry(stored, self._now()),
             used_by=used_by,
+            documents=documents,
             source=stored.source,
             in_body=stored.in_body,
             error=None if external is None else external.error,

@@ -51,6 +51,7 @@ def test_lanes_follow_the_search_and_the_limit():
             await site.add_monitor(name, HOURLY)
         await site.api("PUT", "/monitors/idle", {})
         await site.report("c-report", "failed")
+        await site.jump(5)
 
         assert list(await read_lanes(site, "&limit=1")) == ["c-report"]
         assert set(await read_lanes(site)) == {"a-backup", "b-backup", "c-report"}

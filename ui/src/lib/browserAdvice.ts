@@ -1,10 +1,23 @@
 /** The server's advice for the command line, and what does the same in the web UI. */
 const ADVICE: [RegExp, string][] = [
+  [/; to [^;`]*, use `tocsin [^`]*`/g, ""],
   [
     /: tocsin secrets set ([\w.-]+) --in-body/g,
     ": add $1 on the Secrets page, and allow it in a job's body",
   ],
   [/: tocsin secrets set ([\w.-]+)/g, ": add $1 on the Secrets page"],
+  [/\(`tocsin secrets set NAME`\)/g, "on the Secrets page"],
+  [/; a shell needs the quotes/g, ""],
+  [
+    /(?:run |use )?`tocsin runs retry \S+ --runner NAME`/g,
+    "press Run… on its page, and choose a runner",
+  ],
+  [/[`']tocsin undone[^`']*[`']/g, "the page Undone work"],
+  [/'tocsin jobs periods [^']+'/g, "the job's Periods tab"],
+  [/'tocsin channels list'/g, "the Channels page"],
+  [/`tocsin jobs mark`/g, "the Mark button"],
+  [/`tocsin jobs repair`/g, "the Repair button"],
+  [/; if this does its work, use `tocsin [^`]*`/g, "; if this does its work, skip the next run"],
   [/with `tocsin secrets set [\w.-]+(?: --in-body)?`/g, "on the Secrets page"],
   [/run 'tocsin secrets set NAME'/g, "add a secret on the Secrets page"],
   [/'tocsin runners list'/g, "the Runners page"],
@@ -34,7 +47,7 @@ const ADVICE: [RegExp, string][] = [
   [/^standard input: /g, ""],
 ];
 
-/** A message of an import or a plan, with pages and fields in place of commands and options. */
+/** A message of the server, with pages and fields in place of commands and options. */
 export function forBrowser(message: string): string {
   return ADVICE.reduce((text, [command, page]) => text.replace(command, page), message);
 }
