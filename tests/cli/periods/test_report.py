@@ -2,7 +2,7 @@
 
 import json
 import re
-from datetime import timedelta
+from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -50,8 +50,10 @@ def test_the_options_choose_the_rows(status):
 
     assert names("--since", "1d", "--all") == ["backup", "invoices", "fine"]
     assert names("--since", "1d", "--tag", "db") == ["backup"]
+    later = f"{datetime.now().astimezone() + timedelta(minutes=2):%H:%M}"
+    assert names("--since", "6h", "--until", later) == ["backup", "invoices"]
     assert names("--since", "1d", "--until", "4h", "--all") == []
-    assert status("--since", "2d", "--until", "1d") == "Nothing was due\n"
+    assert status("--since", "2d", "--until", "1d").startswith("Nothing was due from ")
     assert "add --since" in status("--all", status=2)
 
 

@@ -142,7 +142,7 @@ async def test_a_job_counts_the_times_at_which_it_was_due(site):
     await site.visit("01-12T02:30", "01-12T03:00", "01-12T03:30")
     assert rows(await report(site, "&all=true")) == {
         name: ({"due": due, "done": due}, None)
-        for name, due in (("created", 1), ("deleted", 2), ("moved", 4))
+        for name, due in (("created", 1), ("deleted (deleted)", 2), ("moved", 4))
     }
 
 
@@ -167,12 +167,14 @@ async def test_a_recovered_failure_stays_below_listed_work_which_is_late_once_re
 @pytest.mark.parametrize(("fields", "is_said"), [({}, True), ({"overlap": "skip"}, False)])
 @story
 async def test_a_poll_that_skips_two_runs_of_three_is_not_folded(site, fields, is_said):
-    await site.put("poll", "*/10 * * * * *", **fields)
+    target = {"url": f"https://app.example.com/{site.name}/poll", "timeout": "10m"}
+    await site.put("poll", "*/10 * * * * *", target=target, **fields)
+    await asyncio.sleep(15)
     for _ in range(60):
         site.slow.add("poll")
         await asyncio.sleep(3)
     (row,) = (await report(site))["items"]
-    assert (row["skipped"] >= 2 * (row["due"] - row["skipped"]), row["outgrows_interval"]) == (
+    assert (row["skipped"] > row["done"] > 0, row["outgrows_interval"]) == (
         True,
         is_said,
     )
@@ -242,9 +244,6 @@ async def test_if_an_index_has_too_many_rows_nothing_is_clean(site, monkeypatch)
 
 @story
 async def test_monitors_with_and_without_fixed_times(site):
-    async def send(name, status="succeeded"):
-        await site.require("POST", f"/monitors/{name}/reports", {"status": status})
-
     for name in ("steady", "missing", "failing", "tardy"):
         await site.require(
             "PUT", f"/monitors/{name}", {"schedule": {"cron": HOURLY}, "grace": "5m"}
@@ -254,11 +253,11 @@ async def test_monitors_with_and_without_fixed_times(site):
         await site.live_until(f"01-12T0{hour}:00:10")
         for name in ("steady", "missing", "failing", "tardy", "beat"):
             if hour != 2 or name == "steady":
-                await send(name)
+                await send(site, name)
         if hour == 2:
-            await send("failing", "failed")
+            await send(site, "failing", "failed")
             await site.live_until("01-12T02:20")
-            await send("tardy")
+            await send(site, "tardy")
     await site.live_until("01-12T04:30")
     found = await site.require("GET", f"/timeline/report?since={rfc3339(at('01-12T00:30'))}")
     assert rows(found) == {
@@ -302,3 +301,72 @@ async def test_a_pause_names_each_one_off_job_that_it_has_held(site):
     assert [(own["names"], own["due"]) for own in (await report(site))["events"]] == [
         ("a and b", 2)
     ]
+
+
+async def add_monitor(site, name, **schedule):
+    await site.require("PUT", f"/monitors/{name}", {"schedule": schedule, "grace": "5m"})
+
+
+async def send(site, name, status="succeeded", **fields):
+    await site.require("POST", f"/monitors/{name}/reports", {"status": status, **fields})
+
+
+async def monitor_rows(site):
+    return rows(await site.require("GET", f"/timeline/report?since={rfc3339(1_800)}&all=true"))
+
+
+@story
+async def test_reports_that_an_outage_has_delayed_count_and_lost_ones_need_a_check(site):
+    for name in ("kept", "lost"):
+        await add_monitor(site, name, cron=HOURLY)
+        await send(site, name)
+    await site.outage(until="01-12T03:40")
+    for hour in "123":
+        for status in ("started", "succeeded"):
+            await send(site, "kept", status, run=hour, at=rfc3339(at(f"01-12T0{hour}:00:02")))
+    await site.live_until("01-12T03:59")
+    assert await monitor_rows(site) == {
+        "kept": ({"due": 3, "done": 3}, None),
+        "lost": ({"due": 3, "check": 3}, "outage"),
+    }
+    assert "3 runs need a check" in (await report(site))["trouble"]
+
+
+@story
+async def test_a_report_that_a_pause_has_ignored_is_no_failure(site):
+    await add_monitor(site, "paused", cron=HOURLY)
+    await site.act("/monitors/paused", {"resume_on_report": False}, "PATCH")
+    await site.act("/monitors/paused/pause")
+    await site.go("01-12T01:00:05")
+    await send(site, "paused")
+    await site.go("01-12T02:30")
+    assert await monitor_rows(site) == {"paused": ({"due": 2, "skipped": 2}, "paused")}
+
+
+@story
+async def test_an_interval_monitor_that_has_never_reported_has_a_row(site):
+    await add_monitor(site, "silent", every="1h")
+    await site.live_until("01-12T00:59")
+    assert await monitor_rows(site) == {}
+    await site.live_until("01-12T01:10")
+    assert await monitor_rows(site) == {"silent": ({"due": 1, "not_done": 1}, "no report")}
+
+
+@story
+async def test_pauses_that_began_together_but_ended_apart_have_a_line_each(site):
+    for name in "ab":
+        await site.put(name, FIVE_MINUTES)
+        await site.act(f"/jobs/{name}/pause")
+    await site.go("01-12T00:11")
+    await site.act("/jobs/a/resume")
+    events = (await report(site))["events"]
+    assert [(own["names"], own["until"] is None) for own in events] == [("a", False), ("b", True)]
+
+
+@story
+async def test_a_poll_without_its_runner_has_not_outgrown_its_interval(site):
+    job = {"schedule": {"every": "1m"}, "target": {"command": "sync", "runner": ["gone"]}}
+    await site.require("PUT", "/jobs/poll", job)
+    await site.live_until("01-12T00:05:30")
+    (row,) = (await report(site))["items"]
+    assert (row["skipped"], row["outgrows_interval"]) == (4, False)

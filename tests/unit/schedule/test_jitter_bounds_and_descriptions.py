@@ -335,7 +335,7 @@ class TestDescribe:
             ({"at": "2026-12-24T18:00:00Z"}, "Once, on 24 December 2026 at 18:00 (UTC)"),
             (
                 {"at": "2026-12-24T18:00:05.5Z", "timezone": "Europe/Berlin", "jitter": "5m"},
-                "Once, on 24 December 2026 at 19:00:05.500 (Europe/Berlin), up to 5 minutes later",
+                "Once, on 24 December 2026 at 19:00:05 (Europe/Berlin), up to 5 minutes later",
             ),
             (
                 {"cron": "0 2 * * *", "timezone": "Europe/Berlin", "jitter": 30},

@@ -1,5 +1,6 @@
 import { TagsInput, type TagsInputProps } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { channelsQuery } from "../alerts/queries";
 import { tagsQuery } from "../api/queries";
 import { useSession } from "../api/session";
@@ -12,6 +13,7 @@ export function KnownTags({
   unknownText,
   ...rest
 }: Props & { known: string[] | undefined; unknownText?: string | undefined }) {
+  const [opened, setOpened] = useState(false);
   const unknown = unknownText && known ? rest.value.filter((name) => !known.includes(name)) : [];
   return (
     <TagsInput
@@ -20,6 +22,14 @@ export function KnownTags({
       // The suggestions would cover an error, to which the form moves the focus.
       openOnFocus={!rest.error}
       {...rest}
+      // An open list would cover the next field or the button, and take the click on it.
+      dropdownOpened={opened}
+      onDropdownOpen={() => setOpened(true)}
+      onDropdownClose={() => setOpened(false)}
+      onChange={(value) => {
+        setOpened(false);
+        rest.onChange?.(value);
+      }}
       description={
         unknown.length === 0 ? (
           rest.description

@@ -20,7 +20,14 @@ from tocsin.api.http.schemas import Instant
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.instant import DAY, Millis, format_instant, format_optional, parse_instant
+from tocsin.domain.instant import (
+    DAY,
+    MINUTE,
+    Millis,
+    format_instant,
+    format_optional,
+    parse_instant,
+)
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.period_report.model import Counts, Row
 from tocsin.domain.period_report.summary import Event, EventKind, Report
@@ -151,8 +158,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         now, scope, services = context.now(), get_caller_scope(request), context.services
         since = _read_bound(query.since, "since", now)
         until = now + 1 if query.until is None else _read_bound(query.until, "until", now)
-        if not now - MAX_AGE <= since <= now:
-            raise InvalidInput.of("since", "must be within the last 400 days", "out_of_range")
+        if not now - MAX_AGE - MINUTE <= since <= now:
+            raise InvalidInput.of(
+                "since", "must be in the past, by at most 400 days", "out_of_range"
+            )
         if until <= since:
             raise InvalidInput.of("until", "must be after since", "out_of_range")
         first, *_ = decode_cursor(query.cursor, "report") or (0,)

@@ -37,7 +37,9 @@ def print_report(report: Item, *, everything: bool) -> None:
         _print(f"These are the first {len(rows):,} rows; --all lists the others")
     clean = report["clean"]
     if clean["rows"] and not everything:
-        who = count_noun(clean["rows"], "other") if rows or report["events"] else "Everything"
+        who = f"{clean['rows']:,} jobs and monitors" if clean["rows"] > 1 else "1 job or monitor"
+        if rows or report["events"]:
+            who = count_noun(clean["rows"], "other")
         runs = (
             f"all {clean['done']:,} runs" if clean["done"] > 1 else count_noun(clean["done"], "run")
         )
@@ -46,7 +48,8 @@ def print_report(report: Item, *, everything: bool) -> None:
     if report["at_least"]:
         _print("There was too much to read, so some counts are at least these; narrow the range")
     elif not (report["totals"]["due"] or rows):
-        _print("Nothing was due")
+        first, last = (_to_local(report[bound], None) for bound in ("since", "until"))
+        _print(f"Nothing was due from {_format(first)} to {_format(last, after=first)}")
     if any(row["listed"] for row in rows):
         _print("`tocsin undone` lists the work to repair or mark", "dim")
 

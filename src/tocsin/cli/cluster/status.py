@@ -34,7 +34,7 @@ from tocsin.cli.jobs.definition import parse_past_time_option
 from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.errors import ApiError
 from tocsin.cli.remote.readiness import explain_unready, read_readiness
-from tocsin.domain.instant import DAY, format_instant
+from tocsin.domain.instant import DAY, Millis, format_instant, parse_instant
 from tocsin.domain.sentences import capitalize
 
 if TYPE_CHECKING:
@@ -69,7 +69,9 @@ def status(
 ) -> None:
     """Show what needs attention, and the next runs. Fails if the server is not ready."""
     if since is not None:
-        bounds = {"since": _read_bound("--since", since), "until": _read_bound("--until", until)}
+        first = _read_bound("--since", since, now_ms() - DAY)
+        last = until and _read_bound("--until", until, max(parse_instant(first), now_ms() - DAY))
+        bounds = {"since": first, "until": last}
         _report_periods({**bounds, "tag": tag}, server, everything=everything, as_json=as_json)
         return
     if until or tag or everything:
@@ -92,11 +94,11 @@ def status(
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _read_bound(option: str, text: str | None) -> str | None:
-    """Read a duration before now, or a time. A time of day is its last occurrence."""
-    instant = parse_past_time_option(option, text)
-    if instant and text and _TIME_OF_DAY.fullmatch(text.strip()):
-        return format_instant(parse_user_time(text, now=now_ms() - DAY))
+def _read_bound(option: str, text: str, after: Millis) -> str:
+    """Read a duration before now, or a time. A time of day is its first occurrence ``after``."""
+    instant = parse_past_time_option(option, text) or ""
+    if _TIME_OF_DAY.fullmatch(text.strip()):
+        return format_instant(parse_user_time(text, now=after))
     return instant
 
 

@@ -172,12 +172,13 @@ class Row:
 
     @property
     def outgrows_interval(self) -> bool:
-        """Whether it is a poll that states no ``overlap``, and has skipped most of its times."""
+        """Whether it is a poll that states no ``overlap``, and works, but skips most times."""
         job, tally = self.subject, self.tallies.get(Why(Reason.OVERLAP))
         if not (isinstance(job, Job) and tally and job.spec.is_poll):
             return False
         is_default = job.spec.overlap is Overlap.SKIP and job.spec.leaves_open("overlap")
-        return is_default and 2 * tally.counts.due > self.counts.due
+        works = self.counts.done > 0 and not self.counts.not_done
+        return is_default and works and 2 * tally.counts.due > self.counts.due
 
 
 class Rows(NamedTuple):

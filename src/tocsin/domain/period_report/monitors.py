@@ -53,6 +53,15 @@ def count_runs(row: Row, monitor: Monitor, ends: Mapping[str, tuple[Millis, int]
             row.count(monitor, ends[status][0], verdict, ends[status][1])
 
 
+def count_silence(
+    row: Row, monitor: Monitor, state: MonitorState, since: Millis, until: Millis
+) -> None:
+    """Count the first due time of a monitor without fixed times, if it has never reported."""
+    due = state.due_at if state.health is Health.NEW and state.seen_at is None else None
+    if due and not period_schedule(monitor) and miss_deadline(monitor.spec, due, ()) < until:
+        row.count(monitor, max(since, due), Verdict(Status.NOT_DONE, Why(Cause.MISSED)))
+
+
 def count_periods(
     row: Row,
     reader: PeriodReader,
@@ -81,7 +90,9 @@ def count_periods(
     pauses = reader.list_pauses(monitor.id, since, reader.now + 1) if times else ()
     for time, period in load_monitor_periods(reader, parent, times).items():
         if period.reason is not Cause.SCHEDULE_CHANGED:
-            row.count(monitor, time, _judge(monitor, period, spans, pauses, reader.now))
+            row.count(
+                monitor, time, _judge(monitor, period, spans, [*pauses, *outages], reader.now)
+            )
 
 
 def _list_doubtful(
@@ -106,23 +117,29 @@ def _list_doubtful(
 
 
 def _judge(
-    monitor: Monitor, period: Period, spans: Spans, pauses: Sequence[Pause], now: Millis
+    monitor: Monitor, period: Period, spans: Spans, stops: Sequence[Pause | Outage], now: Millis
 ) -> Verdict:
     """Return the verdict on a period. It is late if it was reported only after it was missed."""
     status, reason, time = period.status, period.reason, period.key.time
     deadline = miss_deadline(monitor.spec, time, ())
+    following = (monitor.spec.schedule and monitor.spec.schedule.next_after(time)) or MAX_INSTANT
+    down = [(began, ended) for began, ended, health in spans if health is Health.DOWN]
     if reason is Cause.SUCCEEDED:
         # A success ends the time in which the monitor is down, so that must end before the next.
-        following = monitor.spec.schedule and monitor.spec.schedule.next_after(time)
         was_missed = any(
-            health is Health.DOWN and began <= deadline + LATE_AFTER and deadline < ended
-            for began, ended, health in spans
-            if ended < (following or MAX_INSTANT)
+            began <= deadline + LATE_AFTER and deadline < ended < following for began, ended in down
         )
         return Verdict(status, Why(Note.LATE), "reported late") if was_missed else Verdict(status)
-    if reason is Reason.PAUSED:
-        pause = next((own for own in pauses if own.includes(time) or own.includes(deadline)), None)
-        return Verdict(status, Why(reason, pause))
+    pauses = [stop for stop in stops if isinstance(stop, Pause)]
+    pause = next((own for own in pauses if own.includes(time)), None)
+    # A report that a pause has ignored is stored as a run without a success.
+    is_ignored = pause and not any(time <= began < following for began, _ in down)
+    if reason is Reason.PAUSED or (reason is Cause.FAILED and is_ignored):
+        pause = pause or next((own for own in pauses if own.includes(deadline)), None)
+        return Verdict(Status.SKIPPED, Why(Reason.PAUSED, pause))
+    for outage in stops if reason is Cause.MISSED else ():
+        if isinstance(outage, Outage) and miss_deadline(monitor.spec, time, [outage]) > deadline:
+            return Verdict(Status.CHECK, Why(Note.OUTAGE, outage))  # Its report may be lost.
     is_awaited = reason is Cause.EXPECTED and now <= deadline
     if status is Status.IN_PROGRESS and (is_awaited or now - time <= LATE_AFTER):
         return Verdict(status)

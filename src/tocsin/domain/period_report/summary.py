@@ -1,12 +1,13 @@
 """The whole report: its rows in order, the outages and pauses above them, and what is folded."""
 
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
 from tocsin.domain.components.outages import SHORT_OUTAGE
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.period_report.model import Counts, Note, Row, Rows, Tally
 from tocsin.domain.periods.marks import Pause
@@ -15,7 +16,9 @@ MAX_ROWS_OF_EVENT = 10
 """If more rows than this have one outage or pause as their only cause, they fold under its line."""
 
 _SAME_PAUSE: Millis = MINUTE
-"""Pauses with one note that began this close together count as one, as those of a bulk pause do."""
+"""Pauses with one note that began and ended this close together count as one bulk pause."""
+
+_MAX_COMPARED = 100
 
 
 class EventKind(StrEnum):
@@ -135,17 +138,21 @@ def _group_pauses(found: Rows) -> list[Event]:
         if isinstance(why.stop, Pause)
     ]
     events: list[Event] = []
-    latest: dict[tuple[str, bool], tuple[Millis, Event]] = {}
     for pause, tally in sorted(paused, key=lambda pair: pair[0].began_at):
         note = "" if pause.by_rule else found.notes.get((tally.subject.id, pause.began_at), "")
-        began, event = latest.get((note, pause.by_rule), (0, None))
-        if event is None or pause.began_at - began > _SAME_PAUSE:
+        first = bisect_left(events, pause.began_at - _SAME_PAUSE, key=lambda own: own.since)
+        recent = events[max(first, len(events) - _MAX_COMPARED) :]
+        event = next((own for own in recent if _is_same_pause(own, pause, note)), None)
+        if event is None:
             since, until, by_rule = pause.began_at, pause.ended_at, pause.by_rule
             event = Event(
                 kind=EventKind.PAUSE, since=since, until=until, note=note, by_rule=by_rule
             )
             events.append(event)
-        event.until = event.until and pause.ended_at and max(event.until, pause.ended_at)
         event.tallies.append(tally)
-        latest[note, pause.by_rule] = pause.began_at, event
     return events
+
+
+def _is_same_pause(event: Event, pause: Pause, note: str) -> bool:
+    apart = abs((event.until or MAX_INSTANT) - (pause.ended_at or MAX_INSTANT))
+    return (event.note, event.by_rule) == (note, pause.by_rule) and apart <= _SAME_PAUSE

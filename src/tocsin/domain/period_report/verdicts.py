@@ -11,6 +11,7 @@ from tocsin.domain.period_report.model import LATE_AFTER, Note, Verdict, Why
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.state import Cause, Period, Status
 from tocsin.domain.stats.counters import lateness
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.description import one_line_cause
 
 _BY_PAUSE = frozenset({Reason.PAUSED, Cause.PAUSED_BY_RULE, Cause.NO_RUN})
@@ -95,4 +96,6 @@ def _judge_unfinished(period: Period, time: Millis, around: Circumstances) -> Ve
         return Verdict(Status.IN_PROGRESS, Why(Note.OUTAGE, outage))
     is_pending = period.reason is Cause.RUNNING and run is not None and run.state is State.PENDING
     detail = ("waits for a retry" if first else "waits to start") if is_pending else ""
+    if run and run.deferred and isinstance(around.job.spec.target, CommandTarget):
+        detail = "running, or waits for a runner"
     return Verdict(Status.IN_PROGRESS, Why(period.reason), detail=detail)

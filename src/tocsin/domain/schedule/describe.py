@@ -123,6 +123,4 @@ def _format_moment(instant: Millis, timezone: str) -> str:
     local = to_local_datetime(instant, timezone)
     on = f"{local.day} {MONTH_NAMES[local.month - 1]} {local.year}"
     text = f"{on} at {local.hour:02}:{local.minute:02}"
-    if ms := instant % 1_000:
-        return f"{text}:{local.second:02}.{ms:03}"
     return f"{text}:{local.second:02}" if local.second else text

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from tocsin.domain.executions.model import Reason
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.period_report.model import Counts, Note, Row, Tally, Why
 from tocsin.domain.period_report.summary import Event, EventKind, Report
 from tocsin.domain.periods.state import Cause
@@ -62,6 +63,8 @@ def describe_why(why: Why, tally: Tally, event: Event | None) -> str:
 
 def name_row(row: Row) -> str:
     """Return the name of a row's job or monitor, or what its one-off jobs have in common."""
+    if isinstance(row.subject, Job) and row.subject.status is JobStatus.DELETED:
+        return f"{row.name} (deleted)"
     if row.subject is not None:
         return row.name
     return f"one-off: {row.name}" if row.name else "one-off jobs"
@@ -100,7 +103,9 @@ def describe_trouble(report: Report) -> str | None:
     tallies = (pair for row in report.rows for pair in row.tallies.items())
     overdue = sum(tally.counts.due for why, tally in tallies if why.kind is Note.OVERDUE)
     stops = (event for event in report.events if event.kind is not EventKind.RESTORE)
-    unstarted = sum(event.counts.check for event in stops)
+    unstarted = sum(
+        own.counts.check for event in stops for own in event.tallies if isinstance(own.subject, Job)
+    )
     least = "at least " if report.is_partial else ""
     for number, one, many in (
         (totals.not_done, "was not done", "were not done"),

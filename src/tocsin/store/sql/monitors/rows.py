@@ -13,6 +13,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_text
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec, SourceEntry
+from tocsin.domain.monitors.start_end_pairing import is_delayed
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, SkipReason, Transition
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.monitors import MonitorWithState
@@ -41,6 +42,7 @@ class _ReportData(msgspec.Struct, omit_defaults=True, rename={"client_time": "to
     ignored: bool = False
     host: str | None = None
     skip_reason: SkipReason | None = None
+    delay: int | None = None
 
 
 _REPORT = StructCodec(_ReportData)
@@ -53,7 +55,9 @@ TRANSITION = Codec(Transition)
 
 def report_row(monitor_id: str, report: Report) -> tuple[Any, ...]:
     """Encode a ``reports`` row."""
-    data = _REPORT.dump(_ReportData(*_data_of(report)))
+    stored = _ReportData(*_data_of(report))
+    stored.delay = report.delay if is_delayed(report) else None
+    data = _REPORT.dump(stored)
     return monitor_id, report.id, report.at, report.status._value_, len(report.body or b""), data
 
 

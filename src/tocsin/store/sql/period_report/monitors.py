@@ -13,6 +13,7 @@ from tocsin.domain.period_report.model import ReportQuery, Row
 from tocsin.domain.period_report.monitors import (
     count_periods,
     count_runs,
+    count_silence,
     list_unhealthy,
     start_row,
 )
@@ -61,6 +62,7 @@ def read_monitor_rows(
             is_partial = True
             continue
         count_runs(row, monitor, ends.get(monitor.id, {}))
+        count_silence(row, monitor, state, *bounds)
         rows.append(row)
     return rows, is_partial
 
