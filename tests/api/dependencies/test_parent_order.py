@@ -110,7 +110,7 @@ async def test_a_switch_names_the_result_that_is_left_out_and_how_to_use_it(on_e
         await fleet.go(time)
         if time == when:
             _, warning = await put(fleet, "early", "late")
-    assert "does not use the result of late for 2027-01-12T04:00" in warning
+    assert "does not use the result of late for 2027-01-12 04:00" in warning
     time = warning.partition("--for ")[2].split()[0]
     await fleet.post("jobs/load/chain/trigger", {"fire_time": time})
     assert await fleet.settle() == ["load@a"]

@@ -48,6 +48,7 @@ async def state(api):
     """Read every resource through its own route, without what rules say of other resources."""
     derived = {
         ("channel", "unselected"),
+        ("secret", "also_used_by"),
         *(("rule", name) for name in ("error", *RuleEffect._fields)),
     }
     return {

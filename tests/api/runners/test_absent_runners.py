@@ -205,7 +205,7 @@ async def test_a_host_that_returns_within_the_hour_does_its_night_work(quick):
         ({}, None),
         ({"runner": ["new"], "command": "anything"}, None),
         ({"runner": ["db1"]}, "no runner has the name or label db1; did you mean db-1?"),
-        ({"runner": ["db-1", "db-2"]}, "no runner has all of the labels db-1, db-2"),
+        ({"runner": ["db", "new"]}, "no runner has all of the labels db, new"),
         (
             {"command": "bakup"},
             "the runner's file on db-1, db-2 has no command bakup; did you mean backup?",

@@ -27,7 +27,8 @@ def test_a_job_from_a_file_is_run_by_the_cli_the_library_and_its_url(server, she
     assert "customer (required), pattern \\d+" in shell.run("jobs", "show", "export")
     assert "none" in shell.run("jobs", "list", "--kind", "on_demand")
     options = ("--for", "2025-12-03", "--param", "customer=42", "--wait")
-    assert "customer=42" in shell.run("jobs", "trigger", "export", *options)
+    run = shell.run("jobs", "trigger", "export", *options).split()[-1]
+    assert "customer=42" in shell.run("runs", "show", run)
     assert httpx.post(url, json={"customer": 7}, trust_env=False).status_code == 202
     shell.run("jobs", "update", "export", "--param", "customer=1", "--every", "30d")
     assert "No schedule" in shell.run("jobs", "update", "export", "--on-demand")

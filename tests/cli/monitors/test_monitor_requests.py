@@ -108,14 +108,14 @@ def test_show_prints_the_details_of_a_monitor(api: FakeApi, capsys: Captured) ->
     assert api.tocsin("monitors", "show", "nightly-import") == 0
     shown = capsys.readouterr().out
     for text in (
-        "nightly-import  down never reported  since 2026-03-01T01:10:00Z (",
+        "nightly-import  down (never reported)  since Sun 2026-03-01 01:10:00 UTC (",
         "\nNightly import\n",
         "Error        exit status 3: disk \ufffd[31mfull\n",
         "Failures     3 in a row\n",
         "Schedule     At 02:00 every day, Europe/Berlin\n             0 2 * * * Europe/Berlin\n",
-        "             at the latest 2099-01-01T01:10:00Z\n",
+        "             at the latest Thu 2099-01-01 01:10:00 UTC\n",
         "Limits       grace 10m, down after 2 failures\n",
-        "Running      since 2026-03-01T01:00:00Z (",
+        "Running      since Sun 2026-03-01 01:00:00 UTC (",
         "a run took 1m 1s\n",
         "Links        Runbook: https://example.com/r\n",
     ):

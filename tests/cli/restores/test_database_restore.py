@@ -116,7 +116,7 @@ def test_the_preview_says_what_is_lost_and_what_runs_next(tocsin, backup):
     output = tocsin("release", "--dry-run", "--database", "sqlite:///tocsin.db")
     assert "skips and marks since the backup are lost" in output
     assert "passwords and second factors" in output
-    assert re.search(r"next 24 hours\. Stop any that you had cancelled: \S+ \d{4}-", output)
+    assert re.search(r"next 24 hours\. Stop any that you had cancelled: \S+ \w+ \d{4}-", output)
 
 
 def test_a_backup_of_another_user_is_refused_with_the_cure(tocsin, backup, monkeypatch):

@@ -38,7 +38,7 @@ def test_a_running_command_shows_its_runners(capsys, details, shown):
 @pytest.mark.parametrize(
     ("conditions", "on_silence", "shown"),
     [
-        (["timeout", "5xx"], "wait", "not if the command fails"),
+        (["timeout", "5xx"], "wait", "only if the command could not start"),
         (["exit", "timeout"], "wait", "on exit Overlap"),
         (["exit_status"], "wait", "on exit_status Overlap"),
         (["exit", "command_timeout"], "wait", "on exit, command_timeout Overlap"),

@@ -52,7 +52,7 @@ def test_details_begin_with_health_cause_and_who_was_notified():
         await asyncio.sleep(60)
 
         job = await head(site, "jobs", "bill")
-        assert job.startswith("bill Down since 2027-01-12T02:00")
+        assert job.startswith("bill Down since Tue 2027-01-12 02:00")
         assert "Cause The last run failed: HTTP 500" in job
         assert job.endswith("ago (incident 1)")
         assert "Notified chat 1m" in job

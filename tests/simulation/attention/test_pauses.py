@@ -162,7 +162,7 @@ def test_a_second_pause_says_if_it_removes_the_end_of_the_first(path):
             await site.api("POST", f"/{path}/pause", {"until": to_rfc3339(end * DAY)})
             assert site.deployment.warning == ""
         shown = await run_command(site, collection, "pause", name, terminal=False)
-        assert f"{name} was to resume at 2027-01-18T00:00:00Z, and now stays paused" in shown
+        assert f"{name} was to resume at 2027-01-18 00:00 UTC, and now stays paused" in shown
         assert "was to resume" not in await run_command(
             site, collection, "pause", name, terminal=False
         )

@@ -71,7 +71,7 @@ def test_the_served_certificate_is_reported_until_the_node_has_loaded_a_new_one(
         key.write_text("damaged")
         await sleep(MINUTE)
         (problem,) = await site.problems()
-        assert problem["cause"] == "The certificate CN=example expires at 2027-01-22T00:00:00Z"
+        assert problem["cause"] == "The certificate CN=example expires at 2027-01-22 00:00 UTC"
         key.write_text(KEY)
         await sleep(3 * MINUTE)
         assert site.events() == ["opened", "closed"]

@@ -11,7 +11,7 @@ import pytest
 from tests.support.stories.installation import MINUTE, STORES, simulate
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.hooks.model import new_token
-from tocsin.domain.instant import format_instant
+from tocsin.domain.schedule.zones import describe_time
 
 
 async def add_hook(site, name="deploy", namespace="default"):
@@ -117,7 +117,7 @@ def test_refused_deliveries_are_reported_with_their_number_and_times(store, hang
         with outage(site, hangs=hangs):
             async with asyncio.timeout(5 * MINUTE):
                 for url in (*[path] * 4, other, deleted, f"/hooks/{new_token()}"):
-                    times.append(format_instant(site.deployment.clock.now()))
+                    times.append(describe_time(site.deployment.clock.now(), "UTC"))
                     assert await deliver(site, url) == 503
         await sleep(MINUTE)
         ((name, cause),) = (await causes(site)).items()

@@ -37,7 +37,7 @@ async def test_a_failed_day_that_the_new_time_has_billed_needs_a_check(site, cro
     await site.press_repair("bill")
     await repair(site, f"{TODAY}..{TODAY}")
     left = (await site.repair("bill"))["remaining"][0]
-    assert "2027-01-12T14:00" in left["period"]["description"]
+    assert "2027-01-12 14:00" in left["period"]["description"]
     assert "skipped" in left["advice"], "a mark as done would start the child again"
     assert (site.days("bill"), site.days("mail")) == ([12], [12])
 

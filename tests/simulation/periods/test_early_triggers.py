@@ -29,7 +29,7 @@ async def repair_every_way(site):
 async def test_the_scheduled_run_is_held_back_and_warns_once(site, store):
     await add_refund(site, **ONCE)
     await site.trigger("refund")
-    assert "will not run at 2027-01-12T10:00" in site.warning
+    assert "will not run at 2027-01-12 10:00" in site.warning
     assert "`tocsin jobs unskip refund`" in site.warning
     await site.visit(DUE)
     await asyncio.sleep(120)
@@ -122,7 +122,7 @@ async def test_a_trigger_leaves_a_persons_skip_alone(site):
 async def test_any_other_job_runs_again_and_says_so(site, fields, request_body):
     await add_refund(site, **fields)
     await site.trigger("refund", **request_body)
-    assert "runs again at 2027-01-12T10:00" in site.warning
+    assert "runs again at 2027-01-12 10:00" in site.warning
     await site.visit(DUE)
     assert (len(site.received), await site.undone()) == (2, [])
 

@@ -101,7 +101,7 @@ async def test_weekly_schedules_are_compared_over_the_week(site):
     await site.add_job("report", "0 2 * * tue")
     await site.visit("01-12T02:00", "01-13T12:00")
     await site.edit("report", schedule={"cron": "0 2 * * fri"})
-    assert "due this week at 2027-01-12T02:00" in site.warning
+    assert "due this week at 2027-01-12 02:00" in site.warning
 
 
 @pytest.mark.slow

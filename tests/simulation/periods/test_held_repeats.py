@@ -60,7 +60,7 @@ async def test_only_a_person_who_names_the_held_run_starts_it(site):
     await site.repair("bill")
     (entry,) = await site.items("/undone?limit=3")
     assert "held back" in entry["period"]["description"]
-    assert "2027-01-12T02:00" in entry["period"]["description"]
+    assert "2027-01-12 02:00" in entry["period"]["description"]
     assert site.days("bill") == [12]
     await site.select("bill", "01-12T05:00")
     assert (site.days("bill"), await site.undone()) == ([12, 12], [])
@@ -161,6 +161,6 @@ async def test_a_child_that_follows_its_parents_time_is_held(site, skips):
 @story
 async def test_a_job_that_may_repeat_or_has_windows_runs_again(site, fields):
     await bill_and_move(site, **fields)
-    assert "runs again at 2027-01-12T05:00" in site.warning
+    assert "runs again at 2027-01-12 05:00" in site.warning
     await site.visit("01-12T05:00")
     assert (site.days("bill"), await site.undone()) == ([12, 12], [])

@@ -37,9 +37,9 @@ async def test_a_day_is_not_billed_again_after_a_detour(site, detour):
         await site.act("/jobs/pay/cancel")
     else:
         await site.edit("pay", schedule=steps[detour])
-    assert "due today at 2027-01-12T02:00" in await ask(site, *move(FIVE))
+    assert "due today at 2027-01-12 02:00" in await ask(site, *move(FIVE))
     await site.edit("pay", schedule=FIVE)
-    assert "will not run at 2027-01-12T05:00" in site.warning
+    assert "will not run at 2027-01-12 05:00" in site.warning
     await site.visit("01-12T05:00", "01-13T05:00")
     assert (site.days("pay"), await site.undone()) == ([12, 13], [("pay", "01-12", "check")])
 
@@ -112,7 +112,7 @@ async def test_a_trigger_is_told_when_a_waiting_run_will_call(site, waits_for):
 async def test_a_trigger_asks_before_and_after_the_run_of_the_day(site):
     await site.add_job("pay", NIGHTLY, **ONCE)
     await site.add_job("report", NIGHTLY, **EVERY)
-    assert "2027-01-12T02:00" in await ask(site, *TRIGGER)
+    assert "2027-01-12 02:00" in await ask(site, *TRIGGER)
     await site.visit("01-12T02:00")
     assert "which is done" in await ask(site, *TRIGGER)
     assert await ask(site, "POST", "/jobs/report/trigger", {}) is None
@@ -142,12 +142,12 @@ async def test_a_refund_that_may_be_paid_asks_on_every_path(site, status):
     moved = site.definition("pay", schedule=once_at("01-12T11:00"), **ONCE)
     puts = [("PUT", "/jobs/pay", moved | fields) for fields in ({}, {"delivery": "at_least_once"})]
     for request in (TRIGGER, move(moved["schedule"]), *puts):
-        assert "2027-01-12T10:00" in await ask(site, *request)
+        assert "2027-01-12 10:00" in await ask(site, *request)
     batch = {"jobs": [moved, site.definition("other", NIGHTLY)]}
     results = (await site.act("/jobs:batch?refuse_repeat=true", batch, "PUT"))["items"]
     assert [result["status"] for result in results] == [409, 201]
     await site.act("/jobs/pay", moved, "PUT")
-    assert "may have made its call at 2027-01-12T10:00" in site.warning
+    assert "may have made its call at 2027-01-12 10:00" in site.warning
     await site.visit("01-12T11:00")
     assert site.called() == ["pay", "pay"]
 

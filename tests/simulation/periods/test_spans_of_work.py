@@ -18,25 +18,25 @@ MONTHLY = "0 6 13 * *"
             MONTHLY,
             [],
             "01-12T10:00",
-            "01-13T06:00:00+00:00, which is still to run",
+            "01-13 06:00 UTC, which is still to run",
         ),
         "the month's run is done": (
             MONTHLY,
             ["01-13T06:00"],
             "01-14T10:00",
-            "01-13T06:00:00+00:00, which is done",
+            "01-13 06:00 UTC, which is done",
         ),
         "a new month has its own run": (
             MONTHLY,
             ["01-13T06:00"],
             "02-01T10:00",
-            "02-13T06:00:00+00:00, which is still to run",
+            "02-13 06:00 UTC, which is still to run",
         ),
         "a weekly run stands for its week": (
             "0 6 * * WED",
             ["01-13T06:00"],
             "01-17T10:00",
-            "01-13T06:00:00+00:00, which is done",
+            "01-13 06:00 UTC, which is done",
         ),
         "a time before the job's creation has done no work": ("0 6 5 * *", [], "01-12T10:00", None),
         "a month without a run has nothing to repeat": ("0 6 13 7 *", [], "01-12T10:00", None),
@@ -50,7 +50,7 @@ MONTHLY = "0 6 13 * *"
             "0 6 13,28 * *",
             ["01-13T06:00"],
             "01-13T10:00",
-            "01-13T06:00:00+00:00, which is done",
+            "01-13 06:00 UTC, which is done",
         ),
         "with two runs a week, a trigger on another day is other work": (
             "0 6 * * WED,FRI",
@@ -109,7 +109,7 @@ async def test_a_trigger_asks_if_last_weeks_call_may_have_worked(site):
     await site.add_job("pay", "0 6 * * FRI", **ONCE)
     site.failures["pay"], site.error_status = 1, 504
     await site.visit("01-15T06:00", "01-18T09:00")
-    assert "2027-01-15T06:00:00+00:00, which may be done" in await ask(site, *TRIGGER)
+    assert "2027-01-15 06:00 UTC, which may be done" in await ask(site, *TRIGGER)
 
 
 @pytest.mark.parametrize(("triggered", "paid"), [("02-03T10:00", [3]), ("01-20T10:00", [20, 13])])
@@ -144,14 +144,14 @@ async def test_an_edit_after_a_test_run_does_not_advise_to_skip_the_month(site):
             "next",
             [],
             "01-29T10:00",
-            "02-02T06:00:00+00:00, which is still to run",
+            "02-02 06:00 UTC, which is still to run",
         ),
         "a run brought forward into January is February's": (
             "0 6 1 * *",
             "previous",
             ["01-29T06:00"],
             "02-02T10:00",
-            "01-29T06:00:00+00:00, which is",
+            "01-29 06:00 UTC, which is",
         ),
     },
 )

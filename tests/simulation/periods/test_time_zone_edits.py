@@ -118,7 +118,7 @@ async def test_the_date_that_a_missed_period_sends_names_it(site):
     assert (billed(site), await site.undone()) == ([12, 16, 15, 14], [])
     await site.trigger("bill", "2027-01-14")
     assert "which is done" in site.warning
-    assert "2027-01-14T02:00" in site.warning
+    assert "2027-01-14 02:00" in site.warning
 
 
 @pytest.mark.slow

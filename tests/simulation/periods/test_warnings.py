@@ -30,7 +30,7 @@ async def test_naming_a_done_period_warns_of_the_repeat(site):
     await site.add_job("load", NIGHTLY)
     await site.visit(NIGHT)
     await site.trigger("load", "2027-01-12")
-    assert site.warning == f"this run repeats the period {PERIOD}, which is done"
+    assert site.warning == "this run repeats the period 2027-01-12 01:00 UTC, which is done"
 
 
 @story
@@ -38,7 +38,7 @@ async def test_a_later_time_warns_of_a_second_run_today(site):
     await site.add_job("load", NIGHTLY)
     await site.visit(NIGHT)
     await site.edit("load", schedule={"cron": "0 2 * * *"})
-    assert "runs again at 2027-01-12T02:00" in site.warning
+    assert "runs again at 2027-01-12 02:00" in site.warning
 
 
 @story
@@ -47,8 +47,8 @@ async def test_an_earlier_time_warns_that_today_has_no_run(site):
     await site.go("01-12T01:30")
     await site.edit("load", schedule={"cron": NIGHTLY})
     assert site.warning == (
-        f"the job loses a run today, because {PERIOD} has passed; to run it after this change, "
-        f"use `tocsin jobs repair load --period {PERIOD}`"
+        "the job loses a run today, because 2027-01-12 01:00 UTC has passed; to run it after "
+        f"this change, use `tocsin jobs repair load --period {PERIOD}`"
     )
 
 

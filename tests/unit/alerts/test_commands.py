@@ -107,8 +107,8 @@ def test_an_incident_is_shown_with_its_timeline_and_what_is_left(
     assert api.tocsin("silences", "end", "quick-incident-7-ab") == 0
     assert shown.splitlines()[-3:] == [
         "Timeline",
-        "2026-01-01T02:00:00Z  Paused a, by ana",
-        '                      "[red]Disk  swap"',
+        "Thu 2026-01-01 02:00:00 UTC  Paused a, by ana",
+        '                             "[red]Disk  swap"',
     ]
 
 

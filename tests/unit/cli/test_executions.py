@@ -60,7 +60,7 @@ def test_a_piped_list_has_each_run_whole_on_one_line(
     assert "a" * 90 in lines[-1]
     for line, text in zip(
         lines[1:],
-        ("succeeded 200", "failed 503", "failed timeout", "skipped misfire ×12", "waiting to retry",  # noqa: RUF001
+        ("succeeded 200", "failed 503", "failed: timed out", "skipped: too late ×12", "waiting to retry",  # noqa: RUF001
          "something_new"),
         strict=True,
     ):  # fmt: skip
@@ -82,7 +82,7 @@ def test_list_and_show_give_the_period_and_parameters_of_a_backfill(
     assert " 2024-03-" in lines[0]
     assert lines[-1].endswith("  region=eu")
     assert api.tocsin("runs", "show", "e") == 0
-    assert "Period        2024-03-09T12:00:00Z" in capsys.readouterr().out
+    assert "Period        Sat 2024-03-09 12:00:00 UTC" in capsys.readouterr().out
 
 
 def test_list_passes_its_filters_on(api: FakeApi) -> None:
@@ -111,7 +111,7 @@ def test_show_prints_attempts_and_a_sanitized_response(api: FakeApi, capsys: Cap
     api.on("GET", "/executions/e", found)
     assert api.tocsin("runs", "show", "e") == 0
     shown = capsys.readouterr().out
-    assert "Started       2026-03-01T01:00:00.002Z (" in shown
+    assert "Started       Sun 2026-03-01 01:00:00 UTC (" in shown
     assert ", 2.0 ms late\n" in shown
     assert "Error         no response within 30s\n" in shown
     assert (
@@ -120,9 +120,9 @@ def test_show_prints_attempts_and_a_sanitized_response(api: FakeApi, capsys: Cap
     ) in shown
     assert "Last response (its beginning):\nbad\N{REPLACEMENT CHARACTER}[2J\nthings\n" in shown
     assert "\x1b" not in shown
-    assert [line.split()[:3] for line in shown.splitlines() if line.startswith(("1 ", "2 "))] == [
-        ["1", "01:00:00.002Z", "503"],
-        ["2", "01:00:00.002Z", "200"],
+    assert [line.split()[:4] for line in shown.splitlines() if line.startswith(("1 ", "2 "))] == [
+        ["1", "01:00:00", "UTC", "503"],
+        ["2", "01:00:00", "UTC", "200"],
     ]
 
 
@@ -156,7 +156,7 @@ def test_show_prints_the_range_of_skipped_fire_times(api: FakeApi, capsys: Captu
     api.on("GET", "/executions/e", skipped)
     assert api.tocsin("runs", "show", "e") == 0
     shown = capsys.readouterr().out
-    assert "Stands for    12 runs up to 2026-03-01T02:00:00Z\n" in shown
+    assert "Stands for    12 runs up to Sun 2026-03-01 02:00:00 UTC\n" in shown
     assert "Started" not in shown
 
 
@@ -232,7 +232,7 @@ def test_tail_follows_over_broken_connections_and_shows_each_outcome_once(
     captured = capsys.readouterr()
     assert ids(captured.out) == [f"execution-{n}" for n in (1, 2, 3, 3, 4)]
     assert [line.split()[2] for line in captured.out.splitlines()] == [
-        "succeeded", "succeeded", "retrying", "failed", "skipped",
+        "succeeded", "succeeded", "retrying", "failed:", "skipped:",
     ]  # fmt: skip
     assert "connection lost (the server ended it)" in captured.err
     assert "connected again" in captured.err

@@ -120,7 +120,7 @@ def test_a_list_by_health_shows_the_health_and_its_cause(
     assert api.tocsin("jobs", "list", f"--{name}", value) == 0
     assert api.asked[0].query == {name: [value], "include": ["health"], "limit": ["100"]}
     shown = capsys.readouterr().out
-    assert "down failed" in shown
+    assert "down (failed)" in shown
     assert "HTTP 503" in shown
 
 
@@ -145,7 +145,8 @@ def test_list_goes_through_the_pages(api: FakeApi, capsys: Captured) -> None:
 def test_an_empty_list_says_so(api: FakeApi, capsys: Captured) -> None:
     api.on("GET", "/jobs", {"items": [], "next_cursor": None})
     assert api.tocsin("jobs", "list") == 0
-    assert capsys.readouterr() == ("", "there are no such jobs\n")
+    out, note = capsys.readouterr()
+    assert (out, note.startswith("there are no jobs; create one with ")) == ("", True)
 
 
 def test_show_fails_instead_of_hiding_undone_work(api: FakeApi, capsys: Captured) -> None:
@@ -162,12 +163,11 @@ def test_show_prints_the_job(api: FakeApi, capsys: Captured) -> None:
     for text in (
         "nightly-report  active\nSends the report\n",
         "Schedule  At 02:00 every day, Europe/Berlin\n          0 2 * * * Europe/Berlin\n",
-        "Next run  2099-01-01T01:00:00Z (in ",
+        "Next run  Thu 2099-01-01 01:00:00 UTC (in ",
         "          Thu 2099-01-01 02:00:00 CET\n",
         "Target    POST https://example.com/hook\n          X-Team: ops\n",
         'Body      {"any": "json"}\n',
         "Retry     up to 3 attempts, waiting 1s, ×2 up to 5m, ±10 %\n",  # noqa: RUF001
-        "Delivery  at least once\n",
         f"  {EXECUTION_ID}\n",
     ):
         assert text in shown
@@ -195,7 +195,7 @@ def test_create_sends_only_the_given_options(api: FakeApi, capsys: Captured) -> 
     assert body == {"schedule": {"cron": "0 2 * * *"}, "target": {"url": "https://example.com"}}
     shown = capsys.readouterr().out
     assert shown.startswith("created nightly-report  At 02:00 every day, Europe/Berlin\n")
-    assert "next run 2099-01-01T01:00:00Z (in " in shown
+    assert "next run Thu 2099-01-01 01:00:00 UTC (in " in shown
 
 
 @pytest.mark.parametrize(

@@ -108,7 +108,7 @@ def test_relative_times_are_formatted_as_past_or_future() -> None:
 
 def test_an_instant_is_formatted_in_its_time_zone() -> None:
     assert format_in_zone("2026-12-24T18:00:00Z", BERLIN) == "Thu 2026-12-24 19:00:00 CET"
-    assert format_in_zone("2026-07-01T10:00:00.250Z", BERLIN) == "Wed 2026-07-01 12:00:00.250 CEST"
+    assert format_in_zone("2026-07-01T10:00:00.250Z", BERLIN) == "Wed 2026-07-01 12:00:00 CEST"
 
 
 @pytest.mark.parametrize(

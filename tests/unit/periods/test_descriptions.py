@@ -65,10 +65,8 @@ def test_the_mark_of_an_extra_run_is_not_described_twice():
     assert describe_period(period) == "A run that was started by hand may have done this work."
 
 
-@pytest.mark.parametrize(
-    ("former", "text"), [(None, "06:00:00+00:00"), ("Asia/Tokyo", "15:00:00+09:00")]
-)
+@pytest.mark.parametrize(("former", "text"), [(None, "06:00 UTC"), ("Asia/Tokyo", "15:00 JST")])
 def test_a_period_is_shown_in_the_zone_that_gave_it_its_date(former, text):
     facts = Facts(job())
     period = replace(facts.period(), former_timezone=former)
-    assert format_period(facts.job, period) == f"2027-01-12T{text}"
+    assert format_period(facts.job, period) == f"2027-01-12 {text}"

@@ -319,7 +319,7 @@ MOVED = {
 )
 def test_the_run_that_an_edit_added_to_the_same_day_is_a_doubt(runs, values, now, since):
     found = Facts(job(daily(8), FAILED, *runs, **MOVED, **values), now=now).period().doubt
-    assert found == (since and Doubt(DoubtKind.COUNTERPART, since, "2027-01-12T08:00:00+00:00"))
+    assert found == (since and Doubt(DoubtKind.COUNTERPART, since, "2027-01-12 08:00 UTC"))
 
 
 @pytest.mark.parametrize(

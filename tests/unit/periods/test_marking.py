@@ -145,7 +145,7 @@ def test_the_next_window_begins_at_the_latest_mark(record, wanted, start):
 
 @pytest.mark.parametrize("record", [job(HOURLY), job(ON_DEMAND, triggered("failed", H1))])
 def test_a_mark_cannot_leave_a_gap_before_the_next_window(record):
-    with pytest.raises(Conflict, match="begins with the period 2027-01-12T07:00"):
+    with pytest.raises(Conflict, match="begins with the period 2027-01-12 07:00"):
         move_start(record, T, H2)
 
 

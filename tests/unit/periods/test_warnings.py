@@ -51,7 +51,7 @@ from tocsin.domain.periods.warnings import (
 )
 
 SIX, SEVEN, NOON, WEDNESDAY = (
-    f"2027-01-{time}:00:00+00:00" for time in ("12T06", "12T07", "12T12", "13T06")
+    f"2027-01-{time}:00 UTC" for time in ("12 06", "12 07", "12 12", "13 06")
 )
 C, TWELVE = T + HOUR, T + 6 * HOUR
 RETRYING = {"attempts": (failed_attempt(),), "available_at": C}
@@ -252,7 +252,7 @@ def test_a_new_skip_warns_that_the_unfinished_run_goes_on(before, now, effect, l
         (job(), Effect(forgotten=T), f"forgets the skip of {SIX}"),
         (job(), Effect(called=T), f"its call at {SIX}, and will make another"),
         (job(**CANCELLED), Effect(called=T), f"its call at {SIX}, and this does not undo it"),
-        (job(), Effect("today", lost=[T]), f"`tocsin jobs repair pay --period {SIX}`"),
+        (job(), Effect("today", lost=[T]), "repair pay --period 2027-01-12T06:00:00+00:00`"),
         (job(), Effect(entries=1), "has 1 undone period to repair or mark"),
         (job(**DELETED), Effect(entries=2), "this forgets 2 undone periods"),
     ],
@@ -315,7 +315,7 @@ def test_a_job_that_stays_cancelled_names_the_time_that_it_will_miss(record, now
 def test_a_longer_pause_names_the_first_time_that_it_adds(owed, former_end, until, first):
     record = job(pauses=[Pause(T, None, by_rule=False, owed=owed)], paused_until=until, **PAUSED)
     found = warn_of_longer_pause(Facts(record), record.subject, former_end)
-    assert_says(found, [f"from 2027-{first}T06:00"] if first else [])
+    assert_says(found, [f"from 2027-{first} 06:00"] if first else [])
 
 
 @pytest.mark.parametrize(

@@ -112,7 +112,7 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
             Text(secret["name"], style="bold"),
             format_relative_time(secret["updated_at"], now_ms()),
             str(secret["version"]),
-            ", ".join([count_noun(secret["used_by"], "job"), *secret["also_used_by"]]),
+            ", ".join([count_noun(secret["used_by"], "job"), *secret.get("also_used_by", ())]),
             *(["yes" if secret["in_body"] else "no"] if in_body else []),
             *([Text(secret["source"] or "stored")] if source else []),
         )

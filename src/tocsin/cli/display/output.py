@@ -413,7 +413,7 @@ def build_attempts_table(attempts: Sequence[Item]) -> ListTable:
         result = failure_cause(attempt) if failed else str(attempt.get("http_status") or "ok")
         table.add(
             str(attempt.get("number")),
-            format_in_zone(attempt["started_at"], None)[15:],
+            format_in_zone(at, None)[15:] if (at := attempt.get("started_at")) else "",
             Text(result, style="red" if failed else "green"),
             *(format_elapsed(timing.get(phase)) for _, phase in phases),
             format_elapsed(attempt.get("duration_ms")),

@@ -21,13 +21,13 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
     """Add a row for each policy that applies to a job and is not a default."""
     from tocsin.domain.targets.registry import target_class  # Slow to import.
 
-    retry, target, unsaid = job["retry"], job["target"], job.get("defaults") or ()
-    kind, attempts, defaults = target_class(target), retry["max_attempts"], []
+    retry, target, unsaid = job.get("retry") or {}, job.get("target") or {}, job.get("defaults", ())
+    kind, attempts, defaults = target_class(target), retry.get("max_attempts", 1), []
     conditions = retry.get("on") or ()
     if "retry" in unsaid:
         defaults.append(kind.summarize_retries(target, conditions, attempts))
     elif attempts > 1:
-        delays = f"{retry['initial']}, ×{retry['factor']:g} up to {retry['max']}"  # noqa: RUF001
+        delays = f"{retry.get('initial')}, ×{retry['factor']:g} up to {retry.get('max')}"  # noqa: RUF001
         jitter = f"±{100 * (retry.get('jitter') or 0):g} %"
         table.add("Retry", f"up to {attempts} attempts, waiting {delays}, {jitter}")
         table.add("", Text(kind.describe_retries(target, conditions), style="dim"))
@@ -36,9 +36,12 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
     if "overlap" in unsaid:
         defaults.append(_OVERLAPS.get(job["overlap"]) or job["overlap"])
     else:
-        table.add("Overlap", job["overlap"])
-    misfire, schedule = job["misfire"], job.get("inherited_schedule") or job["schedule"]
-    text = policy = misfire["policy"]
+        table.add("Overlap", str(job.get("overlap")))
+    misfire, schedule = (
+        job.get("misfire", {}),
+        job.get("inherited_schedule") or job.get("schedule", {}),
+    )
+    text = policy = str(misfire.get("policy"))
     if "misfire.policy" not in unsaid or misfire.get("grace"):
         text += f", at most {misfire.get('max')}" if policy == "all" else ""
         table.add("Misfire", f"{text}, grace {misfire['grace']}" if misfire.get("grace") else text)
@@ -46,8 +49,8 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
         defaults.append(_MISFIRES.get(policy, policy))
     if pool := job.get("pool"):
         table.add("Pool", pool)
-    if job["delivery"] != "at_least_once":
-        table.add("Delivery", job["delivery"].replace("_", " "))
+    if job.get("delivery") == "at_most_once":
+        table.add("Delivery", "at most once")
     if job.get("success") not in (None, ["2xx"]):
         table.add("Success", ", ".join(job["success"]))
     if defaults:

@@ -34,7 +34,7 @@ def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd):
     async def story(site):
         await fail_once(site)
         assert (
-            health.format_health(await site.api("GET", "/monitors/backup")).plain == "down failed"
+            health.format_health(await site.api("GET", "/monitors/backup")).plain == "down (failed)"
         )
         for day in (1, 8, 9):
             await site.jump(day * DAY + 4 * HOUR)
@@ -47,15 +47,15 @@ def test_a_monitor_that_stops_after_a_failure_says_so_first_every_day(capfd):
         display.print_incident(await site.api("GET", "/incidents/1"))
         shown = " ".join(capfd.readouterr().out.split())
         assert "backup missed, before that failed" in shown
-        assert re.search("Missed since 2027-01-13T02:00.* Before that failed", shown)
+        assert re.search("Missed since Wed 2027-01-13 02:00.* Before that failed", shown)
         monitor = await site.api("GET", "/monitors/backup")
-        assert health.format_health(monitor).plain == "down missed, before that failed"
+        assert health.format_health(monitor).plain == "down (missed, before that failed)"
 
         await site.report("backup", "failed", error="disk full")
         assert "missed" not in str(await site.api("GET", "/attention")).replace("missed_since", "")
         assert (await site.incidents())[0]["subjects"][0]["missed_since"] is None
         assert (
-            health.format_health(await site.api("GET", "/monitors/backup")).plain == "down failed"
+            health.format_health(await site.api("GET", "/monitors/backup")).plain == "down (failed)"
         )
 
     simulate_with_email(story)
