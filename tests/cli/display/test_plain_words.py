@@ -69,3 +69,17 @@ def test_an_empty_list_says_how_to_begin_unless_it_is_filtered(shell, collection
 
 def test_undone_is_a_main_command(shell):
     assert re.search(r"(?m)^  undone  ", shell.run("--help"))
+
+
+def test_a_period_keeps_the_zone_of_its_job(shell):
+    shell.run("jobs", "create", "bill", "--cron", "0 2 * * *", "--tz", "Asia/Kolkata", "--log", "x")
+    result = shell.run("jobs", "trigger", "bill", "--for", "2026-01-08", "--wait")
+    for printed in (result, shell.run("runs", "show", result.split()[-1])):
+        assert "Thu 2026-01-08 02:00:00 IST" in printed
+    assert " 02:00 IST" in shell.run("runs", "list")
+
+
+def test_the_defaults_of_a_job_that_never_repeats_a_call_say_so(shell):
+    options = ("--on-demand", "--url", "https://example.com", "--preset", "never-twice")
+    shell.run("jobs", "create", "pay", *options)
+    assert "attempts if no call was sent" in shell.run("jobs", "show", "pay")

@@ -60,8 +60,8 @@ def test_a_piped_list_has_each_run_whole_on_one_line(
     assert "a" * 90 in lines[-1]
     for line, text in zip(
         lines[1:],
-        ("succeeded 200", "failed 503", "failed: timed out", "skipped: too late ×12", "waiting to retry",  # noqa: RUF001
-         "something_new"),
+        ("succeeded 200", "failed 503", "failed: timed out", "skipped: too late ×12",  # noqa: RUF001
+         "waiting to retry", "something_new"),
         strict=True,
     ):  # fmt: skip
         assert line.startswith(EXECUTION_ID)

@@ -92,11 +92,12 @@ def format_relative_time(instant: str | None, now: Millis) -> str:
     return f"in {span}" if distance > 0 else f"{span} ago"
 
 
-def format_short_time(instant: str, now: Millis) -> str:
-    """Format a timestamp in local time: ``21 Dec 03:00``, with the year if that is unclear."""
+def format_short_time(instant: str, now: Millis, zone: tzinfo | None = None) -> str:
+    """Format a timestamp as ``21 Dec 03:00``, with the year and zone if they are not the user's."""
     at = parse_instant(instant)
-    moment = datetime.fromtimestamp(at / 1_000, UTC).astimezone()
-    return f"{moment:%d %b %H:%M}" if abs(at - now) < 180 * DAY else f"{moment:%Y-%m-%d %H:%M}"
+    moment = datetime.fromtimestamp(at / 1_000, UTC).astimezone(zone)
+    text = f"{moment:%d %b %H:%M}" if abs(at - now) < 180 * DAY else f"{moment:%Y-%m-%d %H:%M}"
+    return text if moment.utcoffset() == moment.astimezone().utcoffset() else f"{text} {moment:%Z}"
 
 
 def format_in_zone(instant: str, zone: tzinfo | None) -> str:

@@ -3,6 +3,7 @@
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import tzinfo
 from typing import Any, TypeAlias
 
 from rich.cells import cell_len
@@ -372,10 +373,10 @@ def format_target(target: Item) -> str:
     return next((f"{kind}: {value}" for kind, value in target.items()), "?")
 
 
-def format_timestamp(instant: str | None, now: Millis) -> str:
+def format_timestamp(instant: str | None, now: Millis, zone: tzinfo | None = None) -> str:
     """Format absolute and relative time: ``Thu 2026-12-24 18:00:00 CET (in 3h 5m)``."""
     return (
-        f"{format_in_zone(instant, None)} ({format_relative_time(instant, now)})" if instant else ""
+        f"{format_in_zone(instant, zone)} ({format_relative_time(instant, now)})" if instant else ""
     )
 
 

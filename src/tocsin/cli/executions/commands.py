@@ -1,5 +1,6 @@
 """The ``tocsin runs`` commands, which list, show, cancel and retry runs."""
 
+from datetime import tzinfo
 from typing import Annotated
 
 import typer
@@ -41,7 +42,8 @@ from tocsin.cli.jobs.parameters import JobFilter, JobOption, resolve_job_argumen
 from tocsin.cli.jobs.trigger import print_new_execution
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
-from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource, show_item
+from tocsin.cli.remote.job_zones import find_period_zone
+from tocsin.cli.remote.operations import NEWEST_NOTE, list_items, run_for_each_resource
 from tocsin.cli.remote.repeats import send_after_asking
 from tocsin.cli.runners.results import format_memory
 
@@ -100,10 +102,15 @@ def list_executions(
         "until": parse_past_time_option("--until", until),
     }
 
+    zones: dict[str, tzinfo | None] = {}
+
     def format_row(execution: Item, now: int) -> Cells:
         period = format_relative_time(execution["fire_time"], now)
         if past := execution.get("original_fire_time"):
-            period = format_short_time(past, now)
+            if (job_id := execution["job_id"]) not in zones:
+                with connect(server) as client:
+                    zones[job_id] = find_period_zone(client, execution)
+            period = format_short_time(past, now, zones[job_id])
         return (
             execution["id"],
             execution["job_name"],
@@ -131,7 +138,12 @@ def list_executions(
 @app.command(rich_help_panel=READ_PANEL)
 def show(execution: ExecutionRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a run with its attempts, host and the end of its output."""
-    show_item(server, resource_path("executions", execution), print_execution, as_json=as_json)
+    with connect(server) as client:
+        run = client.get(resource_path("executions", execution))
+        if as_json:
+            print_json(run)
+        else:
+            print_execution(run, find_period_zone(client, run))
 
 
 app.command(rich_help_panel=READ_PANEL)(logs)

@@ -2,6 +2,7 @@
 
 import json
 from contextlib import suppress
+from datetime import tzinfo
 
 from rich.text import Text
 
@@ -94,7 +95,9 @@ def print_job(job: Item) -> None:
     for line in _format_next_fire(job, now):
         table.add(*line)
     add_parent_rows(table, job)
-    _add_target_rows(table, job.get("target") or {})
+    unused = () if job.get("after") else ("same_runner",)
+    target = job.get("target") or {}
+    _add_target_rows(table, {name: target[name] for name in target if name not in unused})
     for index, (name, declared) in enumerate((job.get("params") or {}).items()):
         table.add("" if index else "Parameters", Text(_format_parameter(name, declared)))
     if warning := job.get("warning"):
@@ -138,13 +141,17 @@ def print_job(job: Item) -> None:
     table.print()
 
 
-def print_result(execution: Item) -> None:
+def print_result(execution: Item, zone: tzinfo | None) -> None:
     """Print how a run has ended, its output and its id."""
     out, latest = console(), execution.get("latest_attempt") or {}
     heading = _format_run_heading(execution, now_ms())
     if (duration_ms := execution.get("duration_ms")) is not None:
         heading.append(f"  in {format_elapsed(duration_ms)}", style="dim")
+    if (host := latest.get("host")) and not execution.get("http_status"):
+        heading.append(f" on {single_line(host)}", style="dim")
     out.print(heading, soft_wrap=True)
+    if period := execution.get("original_fire_time"):
+        out.print(f"for {format_in_zone(period, zone)}")
     has_failed = execution.get("state") != "succeeded"
     if has_failed and (cause := execution.get("error") or execution.get("reason_text")):
         advice = cause.removeprefix(without_advice(cause))
@@ -170,8 +177,8 @@ def _print_detail(name: str, value: object) -> None:
     console().print(Text(_format_field_value(value).rstrip()), soft_wrap=True)
 
 
-def print_execution(execution: Item) -> None:
-    """Print an execution with its attempts."""
+def print_execution(execution: Item, zone: tzinfo | None = None) -> None:
+    """Print an execution with its attempts, and its period in the ``zone`` of its job."""
     now = now_ms()
     out = console()
     out.print(_format_run_heading(execution, now))
@@ -181,7 +188,7 @@ def print_execution(execution: Item) -> None:
     table.add("Job", str(execution.get("job_id")))
     period = execution.get("original_fire_time")
     label = "Period" if period else "Scheduled"
-    table.add(label, format_timestamp(period or execution.get("fire_time"), now))
+    table.add(label, format_timestamp(period or execution.get("fire_time"), now, zone))
     if period:
         table.add("Requested", format_timestamp(execution.get("fire_time"), now))
     if execution.get("due") != execution.get("fire_time"):

@@ -25,7 +25,9 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
     kind, attempts, defaults = target_class(target), retry.get("max_attempts", 1), []
     conditions = retry.get("on") or ()
     if "retry" in unsaid:
-        defaults.append(kind.summarize_retries(target, conditions, attempts))
+        text = kind.summarize_retries(target, conditions, attempts)
+        is_guarded = job.get("delivery") == "at_most_once" and text.endswith("attempts")
+        defaults.append(f"{text} if no call was sent" if is_guarded else text)
     elif attempts > 1:
         delays = f"{retry.get('initial')}, ×{retry['factor']:g} up to {retry.get('max')}"  # noqa: RUF001
         jitter = f"±{100 * (retry.get('jitter') or 0):g} %"
@@ -33,10 +35,10 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
         table.add("", Text(kind.describe_retries(target, conditions), style="dim"))
     else:
         table.add("Retry", "never")
-    if "overlap" in unsaid:
-        defaults.append(_OVERLAPS.get(job["overlap"]) or job["overlap"])
-    else:
+    if "overlap" not in unsaid:
         table.add("Overlap", str(job.get("overlap")))
+    elif not job["schedule"].get("at"):
+        defaults.append(_OVERLAPS.get(job["overlap"]) or job["overlap"])
     misfire, schedule = (
         job.get("misfire", {}),
         job.get("inherited_schedule") or job.get("schedule", {}),

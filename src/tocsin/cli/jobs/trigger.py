@@ -32,6 +32,7 @@ from tocsin.cli.jobs.downstream import print_chain
 from tocsin.cli.jobs.parameters import JobRef
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.job_zones import find_period_zone
 from tocsin.cli.remote.repeats import send_after_asking
 from tocsin.cli.remote.waiting import outlast_outage
 
@@ -111,7 +112,7 @@ def print_new_execution(
     if as_json:
         print_json(execution)
     elif wait:
-        print_result(execution)
+        print_result(execution, find_period_zone(client, execution))
     elif state == "skipped":
         full = execution.get("reason") == "queue_full"
         why = "its queue is full" if full else "its previous run has not finished"
