@@ -33,7 +33,10 @@ def test_a_typed_zone_is_chosen_or_refused(visit, node):
         field.fill(typed)
         field.press(key)
         expect(field).to_have_value(zone)
-    field.fill("Atlantis")
+    field.blur()
+    field.click()
+    page.keyboard.type("Atlantis")
+    expect(field).to_have_value("Atlantis")
     field.press("Enter")
     expect(page.get_by_text("Nothing matches")).to_be_visible()
     field.press("Tab")
@@ -65,6 +68,16 @@ def test_a_list_offers_what_exists_and_names_an_entry_that_matches_nothing(
     field.fill("slak")
     field.press("Enter")
     expect(page.get_by_text(said)).to_be_visible()
+
+
+def test_one_click_saves_an_entry_that_is_still_being_typed(visit, node):
+    for name in ("load", "dump", "dump-eu"):
+        node.post("/jobs", {"name": name, "schedule": {"cron": "0 2 * * *"}, **LOG})
+    page = visit().open("/jobs/load/edit")
+    page.locator("summary", has_text="Dependencies").click()
+    page.get_by_role("combobox", name="Also wait for").fill("dump")
+    page.get_by_role("button", name="Save changes").click(delay=200)
+    wait_until(lambda: node.get("/jobs/load").get("after") == ["dump"], "it is saved")
 
 
 def test_several_runners_by_name_are_refused_with_their_cure(visit, node):

@@ -55,6 +55,7 @@ export function SearchSelect({ data, value, onChange, ...rest }: Props) {
       data={all}
       value={value ?? null}
       onChange={onChange}
+      onFocus={(event) => event.currentTarget.select()}
       onBlur={({ currentTarget: { value: text } }) => {
         const options = data.map((name) => ({ value: name, label: name }));
         if (text.trim() && text !== value) onChange(resolveTyped(options, text));

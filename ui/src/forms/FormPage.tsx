@@ -118,7 +118,14 @@ function SubmitButton<F, Out extends Identified>({
   return (
     <Guarded reason={editor.refusal}>
       {(disabled) => (
-        <Button type="submit" size="sm" loading={editor.saving} disabled={disabled}>
+        <Button
+          type="submit"
+          size="sm"
+          loading={editor.saving}
+          disabled={disabled}
+          // Leaving a list adds its typed entry, which can move this button from under the pointer.
+          onPointerDown={(event) => event.currentTarget.setPointerCapture(event.pointerId)}
+        >
           {label ??
             (editor.stored
               ? "Save changes"
