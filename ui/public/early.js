@@ -45,6 +45,7 @@
     prefetch("/api/v1/attention:summary?limit=10");
     prefetch("/api/v1/undone?ranges=true&limit=1");
     prefetch("/api/v1/executions?retrying=true&limit=100");
+    prefetch("/api/v1/timeline/report?since=24h&limit=1");
     prefetch("/api/v1/cluster");
     prefetch("/api/v1/restore");
     prefetch("/api/v1/demo");

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.processes.process import wait_until
 from tests.unit.cli.fake_api import serving_fake
+from tocsin.cli.common.times import format_in_zone
 from tocsin.domain.instant import HOUR, parse_instant
 
 FAILING = """\
@@ -53,7 +54,8 @@ def test_an_incident_is_silenced_and_retried(shell, target):
     assert "duration" in shell.run("incidents", "silence", number, "--for", "8d", status=2)
     printed = shell.run("incidents", "silence", number, "--for", "2h", "--reason", "deploy")
     (silence,) = listed(shell, "silences", "list")
-    assert printed == f"silenced until {silence['ends_at']}: {silence['name']}\n"
+    until = format_in_zone(silence["ends_at"], None)
+    assert printed == f"silenced until {until}: {silence['name']}\n"
     assert parse_instant(silence["ends_at"]) - parse_instant(silence["starts_at"]) == 2 * HOUR
     assert (silence["when"]["names"], silence["reason"]) == (["sync"], "deploy")
 

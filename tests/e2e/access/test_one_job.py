@@ -55,7 +55,7 @@ def test_their_first_page_has_no_link_that_they_cannot_open(visit, node, receive
     look = follow_guide(visit, node, receiver)
     page = look.page
     expect(page.get_by_role("button", name="Run refund")).to_be_enabled()
-    expect(page.get_by_text("No channel is enabled")).to_be_visible()
+    expect(page.get_by_text("No channel is enabled")).to_have_count(0)
     pending, opened = set(page.locator("a[href*='/ns/']").evaluate_all(LINKS)), set()
     while pending:
         opened.add(path := pending.pop())

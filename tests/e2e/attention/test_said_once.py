@@ -106,7 +106,7 @@ def test_the_overview_and_the_job_count_undone_work_once_and_alike(look):
     main = page.get_by_role("main")
     expect(main).to_contain_text(re.compile("1 run undone.*Waiting for it: load, dashboard"))
     expect(main.get_by_role("button", name="Repair")).to_have_count(1)
-    assert times_said(main, "1 run") == 1
+    assert times_said(main, "1 run undone") == 1
     undone = region(look.navigate("/jobs/transform"), "Undone work")
     expect(undone).to_contain_text("Waiting for it: load and dashboard")
     expect(undone.get_by_text("Not done")).to_have_count(1)

@@ -216,6 +216,7 @@ LISTS = {
     "/channels/{name}/deliveries": ["/channels/hook"],
     "/keys": ["/keys"],
     "/audit": ["/audit"],
+    "/timeline/report": [],  # The timeline has its rows as lanes.
 }
 """By API route, the pages that list it. A fragment tells two lists of a page apart."""
 

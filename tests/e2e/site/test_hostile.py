@@ -307,7 +307,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
 
     page.route(re.compile(r"/assets/first-.*\.js"), hold)
     of_data = "session|stats|cluster|attention|jobs|incidents|alerting|monitors|undone|restore|demo"
-    wanted = re.compile(rf"/api/v1/({of_data}|executions)|/healthz|/readyz")
+    wanted = re.compile(rf"/api/v1/({of_data}|executions|timeline)|/healthz|/readyz")
 
     def answered() -> set[str]:
         return {
@@ -328,6 +328,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         "/api/v1/incidents",
         "/api/v1/alerting",
         "/api/v1/undone",
+        "/api/v1/timeline/report",
         "/api/v1/executions",
         "/healthz",
         "/readyz",

@@ -45,23 +45,26 @@ def test_a_typed_zone_is_chosen_or_refused(visit, node):
 
 
 @pytest.mark.parametrize(
-    ("path", "label", "known", "said"),
+    ("path", "label", "sections"),
     [
-        ("/monitors/new", "Channels", "slack", "There is no channel slak."),
-        ("/rules/new", "Tags", "support", "No job or monitor in default has the tag slak."),
-        ("/silences/new", "Tags", "support", "No job or monitor in default has the tag slak."),
-        ("/keys?new=1", "Tags", "support", "No job or monitor in default has the tag slak."),
+        ("/monitors/new", "Channels", ["More options", "Notifications"]),
+        ("/rules/new", "Tags", []),
+        ("/silences/new", "Tags", []),
+        ("/keys?new=1", "Tags", ["Actions, tags"]),
     ],
 )
 def test_a_list_offers_what_exists_and_names_an_entry_that_matches_nothing(
-    visit, node, receiver, path, label, known, said
+    visit, node, receiver, path, label, sections
 ):
+    known, said = "support", "No job or monitor in default has the tag slak."
+    if label == "Channels":
+        known, said = "slack", "There is no channel slak."
     node.client.put("/api/v1/jobs/refund", json={"tags": ["support"], **LOG})
     hook = {"kind": "webhook", "settings": {"url": receiver.url()}}
     node.client.put("/api/v1/channels/slack", json=hook)
     page = visit().open(path)
     field = page.get_by_role("combobox", name=label, exact=True)
-    for section in ("More options", "Notifications") if label == "Channels" else ():
+    for section in sections:
         page.locator("summary", has_text=section).first.click()
     field.click()
     expect(page.get_by_role("option", name=known)).to_be_visible()
@@ -74,7 +77,8 @@ def test_one_click_saves_an_entry_that_is_still_being_typed(visit, node):
     for name in ("load", "dump", "dump-eu"):
         node.post("/jobs", {"name": name, "schedule": {"cron": "0 2 * * *"}, **LOG})
     page = visit().open("/jobs/load/edit")
-    page.locator("summary", has_text="Dependencies").click()
+    for section in ("More options", "Dependencies"):
+        page.locator("summary", has_text=section).first.click()
     page.get_by_role("combobox", name="Also wait for").fill("dump")
     page.get_by_role("button", name="Save changes").click(delay=200)
     wait_until(lambda: node.get("/jobs/load").get("after") == ["dump"], "it is saved")

@@ -31,6 +31,7 @@ BUILT_AT_RUNTIME = {
     ],
     "tocsin.domain.numbers.labelled_lines": "it matches once, and all but one repetition are short",
     "tocsin.domain.numbers.scanner": "it matches once, and its one repetition leads to a literal",
+    "tocsin.domain.runners.output_files": "its one repetition has at most 200 characters",
     "tocsin.domain.search.terms": "it has no repetition",
     "tocsin.delivery.auth.aws": "its one repetition ends at the character that must follow",
     "tocsin.cli.imports.import_command": "it matches options whole, against classes in sequence",

@@ -26,7 +26,7 @@ def test_failures_open_one_incident_that_ends_when_their_periods_have_succeeded(
         await asyncio.sleep(ALERT_WITHIN)
         assert (await site.down(), site.events("billing")) == ([["backfill/load"]], ["opened"])
         (problem,) = await site.problems()
-        assert "2027-01-02T12:00:00" in problem["cause"]
+        assert "2027-01-02 12:00 UTC" in problem["cause"]
         job = await site.api("GET", "/jobs/load")
         assert (job["status"], job["failing_since"]) == ("active", None)
 

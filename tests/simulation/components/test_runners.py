@@ -45,7 +45,7 @@ def test_thirty_runners_share_one_incident_and_a_few_messages(capfd):
         assert site.events() in (["opened"], ["opened", "grew"])
         stats, alerting = await site.api("GET", "/stats"), await site.api("GET", "/alerting")
         node = {"server": "", "ready": True, "readiness": {}, "cluster": {}, "restore": {}}
-        node["retries"] = []
+        node |= {"retries": [], "skipping": []}
         summary = await site.api("GET", "/attention:summary")
         status._print_status(node | {"stats": stats, "alerting": alerting, "summary": summary})
         shown = " ".join(capfd.readouterr().out.split())

@@ -114,7 +114,7 @@ async def test_a_plan_warns_that_it_drops_a_waiting_run(site):
     moved = site.definition("bill", "0 1 * * *", after=["load"])
     for route in ("/plan", "/apply"):
         steps, _ = await apply(site, moved, route=route)
-        assert "this drops the period 2027-01-12T02:00" in steps["bill"]["warning"]
+        assert "this drops the period 2027-01-12 02:00" in steps["bill"]["warning"]
     assert ("bill", "01-12", "check") in await site.undone()
 
 

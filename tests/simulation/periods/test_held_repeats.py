@@ -41,7 +41,7 @@ async def test_the_second_run_of_the_day_is_listed_and_warns_once(site, way):
     else:
         for route in ("/plan", "/apply"):
             (step,) = (await site.act(route, {"resources": {"jobs": [moved]}}))["steps"]
-            assert "will not run at 2027-01-12T05:00" in step["warning"]
+            assert "will not run at 2027-01-12 05:00" in step["warning"]
     await site.visit("01-12T05:00")
     assert await list_alerted(site) == ["undone/bill"]
     await site.visit("01-13T05:00", "01-14T05:00")

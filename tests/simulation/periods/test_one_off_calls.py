@@ -92,7 +92,7 @@ async def test_a_new_time_turns_the_entry_into_a_check_and_runs(site, track):
     await site.press_repair("refund")
     await site.visit("01-12T15:00")
     (left,) = (await site.repair("refund"))["remaining"]
-    assert "2027-01-12T15:00" in left["advice"]
+    assert "2027-01-12 15:00" in left["advice"]
     assert (site.successes("refund"), await site.undone()) == (["01-12T15:00"], CHECK)
 
 
@@ -197,7 +197,7 @@ async def test_a_change_that_revives_a_cancelled_refund_warns(site, change, revi
         await site.act("/jobs:batch", {"jobs": [edited]}, "PUT")
     else:
         await site.act("/jobs/refund", job | {"tags": ["a"]} if change == "put" else edited, "PUT")
-    warns = "was cancelled, and now runs at 2027-01-12T10:00" in (site.warning or "")
+    warns = "was cancelled, and now runs at 2027-01-12 10:00" in (site.warning or "")
     await site.visit(DUE)
     assert (len(site.received), warns) == (revives, revives)
 

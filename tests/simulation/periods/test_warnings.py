@@ -60,7 +60,7 @@ async def test_an_edit_warns_that_it_drops_the_waiting_run(site):
     site.failures["load"] = 1
     await site.visit(NIGHT)
     await site.edit("payroll", schedule={"cron": "30 0 * * *"})
-    assert PERIOD in site.warning
+    assert "period 2027-01-12 01:00 UTC" in site.warning
     assert await site.endings("payroll") == [("cancelled", "changed")]
 
 

@@ -191,7 +191,7 @@ export const SILENCE: Resource<SilenceForm, SilenceOut> = {
   noun: "silence",
   path: "/silences",
   queryKey: ["silences", "incidents"],
-  readOnly: ["active", "until", "next_at"],
+  readOnly: ["active", "until", "next_at", "quick"],
   toForm: (silence) => silenceFormOf(silence, LOCAL_ZONE),
   toBody: silenceFrom,
   deletion: "Alerts resume, and the silence is removed from the history.",

@@ -5,7 +5,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from tocsin.domain.executions.model import Reason
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
@@ -98,6 +98,8 @@ class Tally:
     example: Verdict
     subject: Job | Monitor
     counts: Counts = field(default_factory=Counts)
+    first_started: Millis = MAX_INSTANT
+    """The time of the earliest that is done or in progress."""
     names: list[str] = field(default_factory=list)
     """In a row of one-off jobs, all that have this reason."""
 
@@ -137,7 +139,8 @@ class Row:
         else:
             added.late = added.done
             added.no_record = size * (why.kind is Cause.HISTORY_EXPIRED)
-            self._add_tally(why, Tally(time, verdict, subject, added))
+            started = time if added.done or added.in_progress else MAX_INSTANT
+            self._add_tally(why, Tally(time, verdict, subject, added, started))
         self.counts.add(added)
 
     def merge(self, other: Row) -> None:
@@ -153,6 +156,7 @@ class Row:
         own = self.tallies.setdefault(why, Tally(added.time, added.example, added.subject))
         if added.time < own.time:
             own.time, own.example, own.subject = added.time, added.example, added.subject
+        own.first_started = min(own.first_started, added.first_started)
         own.counts.add(added.counts)
 
     @property

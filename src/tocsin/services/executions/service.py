@@ -13,7 +13,7 @@ from tocsin.domain.executions.model import (
 from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.domain.monitors.state import Outage
+from tocsin.domain.monitors.state import OUTAGE_MARGIN, Outage
 from tocsin.domain.period_report.verdicts import may_be_held_up
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
@@ -96,7 +96,7 @@ class ExecutionService(ScopedService):
     async def list_outages(self, runs: Sequence[Execution]) -> Sequence[Outage]:
         """Return the outages of Tocsin that may have skipped or delayed some of the runs."""
         due = [run.due for run in runs if may_be_held_up(run)]
-        return await self._store.outages(min(due)) if due else ()
+        return await self._store.outages(min(due), max(due) + OUTAGE_MARGIN) if due else ()
 
     async def _is_visible(self, execution: Execution) -> bool:
         if execution.namespace != self._scope.namespace:

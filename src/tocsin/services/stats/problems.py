@@ -156,13 +156,12 @@ async def _describe_outage(
         is_news = bool(lost or (late_runs and not is_restore))
     if not is_news:
         return None
-    started = (own.time for own in event.tallies if own.counts.late or own.counts.in_progress)
     return outages.outage_problem(
         outage,
         namespace,
         timezone,
         skipped=outages.AffectedRuns(lost, report.is_partial),
         late=outages.AffectedRuns(late_runs, report.is_partial),
-        first_due=min(started, default=0),
+        first_due=min((own.first_started for own in event.tallies), default=0),
         is_restore=is_restore,
     )

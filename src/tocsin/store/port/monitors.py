@@ -242,8 +242,8 @@ class MonitorStore(MonitorDefinitionStore, Protocol):
         If the previous record is older than ``gap``, store and return the interval as an outage.
         """
 
-    async def outages(self, since: Millis) -> Sequence[Outage]:
-        """List the periods of Tocsin's own downtime that ended since ``since``, oldest first."""
+    async def outages(self, since: Millis, until: Millis | None = None) -> Sequence[Outage]:
+        """List Tocsin's outages that ended since ``since`` and began by ``until``, oldest first."""
 
     async def purge_reports(
         self, *, after: str | None, now: Millis, keep: Millis, limit: int = 1_000

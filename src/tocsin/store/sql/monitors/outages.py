@@ -38,9 +38,12 @@ def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
     return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)
 
 
-def load_outages_since(conn: Connection, since: Millis) -> list[Outage]:
-    """Load the outages that ended at or after an instant, oldest first."""
-    return load_outages(conn, _OUTAGES.where(outage_ended_since(since)).limit(10_000))[::-1]
+def load_outages_since(
+    conn: Connection, since: Millis, until: Millis | None = None
+) -> list[Outage]:
+    """Load the outages that ended since an instant, and began by ``until``, oldest first."""
+    began = () if until is None else (outages.c.started_at <= until,)
+    return load_outages(conn, _OUTAGES.where(outage_ended_since(since), *began).limit(10_000))[::-1]
 
 
 def load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:

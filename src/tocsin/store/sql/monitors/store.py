@@ -345,8 +345,10 @@ class SqlMonitors(StoreBase, MonitorStore):
 
     @override
     @read_transaction
-    def outages(self, conn: Connection, since: Millis) -> Sequence[Outage]:
-        return load_outages_since(conn, since)
+    def outages(
+        self, conn: Connection, since: Millis, until: Millis | None = None
+    ) -> Sequence[Outage]:
+        return load_outages_since(conn, since, until)
 
     list_reports = read_method(list_reports)
     load_report_body = read_method(load_report_body)
