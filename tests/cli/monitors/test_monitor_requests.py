@@ -158,7 +158,9 @@ def test_create_sends_its_options_as_fields(api: FakeApi, capsys: Captured) -> N
         "resume_on_report": False,
     }
     shown = capsys.readouterr().out
-    assert shown.startswith("created nightly-import  At 02:00 every day, Europe/Berlin\ndue 2099")
+    assert shown.startswith(
+        "created nightly-import  At 02:00 every day, Europe/Berlin\ndue Thu 2099"
+    )
     assert "report with   tocsin exec --monitor nightly-import -- COMMAND\n" in shown
 
 

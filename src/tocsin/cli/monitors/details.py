@@ -5,7 +5,7 @@ import json
 from rich.text import Text
 
 from tocsin.cli.common.number_options import add_number_rows
-from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms
+from tocsin.cli.common.times import format_elapsed, format_in_zone, format_relative_time, now_ms
 from tocsin.cli.display.condition import add_condition_rows, format_heading, read_condition
 from tocsin.cli.display.health import format_health
 from tocsin.cli.display.output import (
@@ -78,7 +78,8 @@ def print_monitor(monitor: Item) -> None:
         table.add("Schedule", "none: a missed run cannot be noticed")
     if due := monitor.get("due_at"):
         table.add("Due", format_timestamp(due, now))
-        table.add("", Text(f"at the latest {monitor.get('deadline_at')}", style="dim"))
+        if deadline := monitor.get("deadline_at"):
+            table.add("", Text(f"at the latest {format_in_zone(deadline, None)}", style="dim"))
     if until := monitor.get("paused_until"):
         table.add("Paused until", format_timestamp(until, now))
     _add_limit_rows(table, monitor)
