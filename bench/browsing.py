@@ -26,6 +26,7 @@ FIRST_LOAD = (
     "/api/v1/attention:summary?limit=10",
     "/api/v1/undone?ranges=true&limit=1",
     "/api/v1/executions?retrying=true&limit=100",
+    "/api/v1/timeline/report?since=24h&limit=1",
     "/api/v1/cluster",
     "/api/v1/restore",
     "/api/v1/demo",
