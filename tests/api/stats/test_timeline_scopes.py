@@ -10,6 +10,7 @@ from tocsin.domain.executions.model import State
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.stats import timeline_periods
 
+ADMIN = CallerScope()
 TEAM = CallerScope(namespace="team")
 TAGGED = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"etl", "mail"})))
 
@@ -30,7 +31,7 @@ async def scheduled(timeline, text=None):
     return {found.name for found, _ in (await timeline.scheduled_jobs(text)).jobs}
 
 
-async def lanes(api, since=NOW, until=NOW + HOUR, step=HOUR, scope=CallerScope()):  # noqa: B008
+async def lanes(api, since=NOW, until=NOW + HOUR, step=HOUR, scope=ADMIN):
     services = api.context.services
     report = await services.period_report.with_scope(scope).get(since, until)
     timeline = services.timeline.with_scope(scope)

@@ -2,6 +2,7 @@
 
 import random
 from collections import Counter
+from functools import partial
 from urllib.parse import quote
 
 import pytest
@@ -104,7 +105,7 @@ def test_chains_after_long_sequences(shape):
         await timeline.play(steps)
         for seed, user in enumerate(timeline.users):
             now = int(timeline.world.now)
-            await compare_ranges(lambda path: user.require("GET", path), seed, 0, now - 1)  # noqa: B023
+            await compare_ranges(partial(user.require, "GET"), seed, 0, now - 1)
 
     timeline.world.run(story)
     assert not timeline.world.errors

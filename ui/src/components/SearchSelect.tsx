@@ -6,6 +6,7 @@ import {
   type SelectProps,
 } from "@mantine/core";
 import type { KeyboardEvent } from "react";
+import { withCurrentValue } from "../editor/choices";
 
 const wordsOf = (text: string) => text.toLowerCase().replaceAll("_", " ").trim();
 
@@ -48,11 +49,10 @@ type Props = Omit<SelectProps, "data" | "onChange"> & {
 
 /** A form's list that drops no typed text. If that matches nothing, the server refuses it. */
 export function SearchSelect({ data, value, onChange, ...rest }: Props) {
-  const all = value && !data.includes(value) ? [...data, value] : data;
   return (
     <Select
       {...SEARCHABLE}
-      data={all}
+      data={value ? withCurrentValue(data, value) : data}
       value={value ?? null}
       onChange={onChange}
       onFocus={(event) => event.currentTarget.select()}

@@ -1,13 +1,13 @@
 """The period report, as ``tocsin status --since`` prints it."""
 
 from collections.abc import Sequence
-from datetime import UTC, datetime, tzinfo
+from datetime import datetime
 
 from rich.text import Text
 
-from tocsin.cli.common.times import format_time_span, load_zone, now_ms
+from tocsin.cli.common.times import format_time_span, load_zone, now_ms, to_datetime
 from tocsin.cli.display.output import Item, ListTable, console, single_line
-from tocsin.domain.instant import DAY, parse_instant
+from tocsin.domain.instant import DAY
 from tocsin.domain.wording.phrases import count_noun
 
 _COLUMNS = {
@@ -48,7 +48,7 @@ def print_report(report: Item, *, everything: bool) -> None:
     if report["at_least"]:
         _print("There was too much to read, so some counts are at least these; narrow the range")
     elif not (report["totals"]["due"] or rows):
-        first, last = (_to_local(report[bound], None) for bound in ("since", "until"))
+        first, last = (to_datetime(report[bound], None) for bound in ("since", "until"))
         _print(f"Nothing was due from {_format(first)} to {_format(last, after=first)}")
     if any(row["listed"] for row in rows):
         _print("`tocsin undone` lists the work to repair or mark", "dim")
@@ -86,12 +86,12 @@ def _describe_why(row: Item) -> str:
     parts = []
     if why := row["why"]:
         zone = load_zone(why["timezone"])
-        due, own = _to_local(why["fire_time"], zone), _to_local(why["fire_time"], None)
+        due, own = to_datetime(why["fire_time"], zone), to_datetime(why["fire_time"], None)
         named = "" if due.utcoffset() == own.utcoffset() else f" {why['timezone']}"
         when = f"{_format(due)}{named}"
         parts.append(when if why["periods"] == 1 else f"{why['periods']:,} from {when}")
         if why["started_at"]:
-            parts.append(f"started {_format(_to_local(why['started_at'], zone), after=due)}")
+            parts.append(f"started {_format(to_datetime(why['started_at'], zone), after=due)}")
         if row["kind"] == "one_off_jobs":
             parts.append(why["name"])
         if not (why["started_at"] and why["reason"] == "late"):
@@ -102,10 +102,10 @@ def _describe_why(row: Item) -> str:
 
 
 def _describe_event(event: Item, *, everything: bool) -> str:
-    began = _to_local(event["since"], None)
+    began = to_datetime(event["since"], None)
     when = f"since {_format(began)}"
     if event["until"]:
-        when = f"{_format(began)} to {_format(_to_local(event['until'], None), after=began)}"
+        when = f"{_format(began)} to {_format(to_datetime(event['until'], None), after=began)}"
     text = f"Tocsin was down {when}"
     if event["kind"] == "restore":
         text = f"Tocsin was restored, and has no record from {when}"
@@ -117,10 +117,6 @@ def _describe_event(event: Item, *, everything: bool) -> str:
     if event["folded"] and not everything:
         text += f"; --all lists its {event['folded']:,} rows"
     return text
-
-
-def _to_local(instant: str, zone: tzinfo | None) -> datetime:
-    return datetime.fromtimestamp(parse_instant(instant) / 1_000, UTC).astimezone(zone)
 
 
 def _format(moment: datetime, after: datetime | None = None) -> str:

@@ -1,6 +1,5 @@
 """The ``tocsin status`` command, which summarizes a server's readiness, jobs and alerts."""
 
-import re
 from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any
@@ -19,7 +18,13 @@ from tocsin.cli.alerts.status import (
 from tocsin.cli.cluster.period_report import describe_skipping, print_report
 from tocsin.cli.common.failure import CommandFailed, ExitCode, usage_error
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
-from tocsin.cli.common.times import format_elapsed, format_relative_time, now_ms, parse_user_time
+from tocsin.cli.common.times import (
+    format_elapsed,
+    format_relative_time,
+    is_time_of_day,
+    now_ms,
+    parse_user_time,
+)
 from tocsin.cli.display.output import (
     DetailView,
     Item,
@@ -42,7 +47,6 @@ if TYPE_CHECKING:
 
 _COUNTED_RETRIES = 100
 _PAGE = 500
-_TIME_OF_DAY = re.compile(r"\d\d?:\d\d(:\d\d)?")
 
 
 def status(
@@ -97,7 +101,7 @@ def status(
 def _read_bound(option: str, text: str, after: Millis) -> str:
     """Read a duration before now, or a time. A time of day is its first occurrence ``after``."""
     instant = parse_past_time_option(option, text) or ""
-    if _TIME_OF_DAY.fullmatch(text.strip()):
+    if is_time_of_day(text):
         return format_instant(parse_user_time(text, now=after))
     return instant
 

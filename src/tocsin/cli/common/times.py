@@ -18,6 +18,11 @@ def now_ms() -> Millis:
     return time.time_ns() // 1_000_000
 
 
+def is_time_of_day(text: str) -> bool:
+    """Whether a text that a user has entered is a time without a date, such as ``18:00``."""
+    return _CLOCK.fullmatch(text.strip()) is not None
+
+
 def parse_user_time(text: str, *, now: Millis, zone: tzinfo | None = None) -> Millis:
     """Parse a user-entered time into Unix milliseconds; raise ``ValueError`` if it is invalid.
 
@@ -92,18 +97,21 @@ def format_relative_time(instant: str | None, now: Millis) -> str:
     return f"in {span}" if distance > 0 else f"{span} ago"
 
 
+def to_datetime(instant: str, zone: tzinfo | None) -> datetime:
+    """Convert a timestamp to the time in a zone; ``None`` stands for the user's own."""
+    return datetime.fromtimestamp(parse_instant(instant) / 1_000, UTC).astimezone(zone)
+
+
 def format_short_time(instant: str, now: Millis, zone: tzinfo | None = None) -> str:
     """Format a timestamp as ``21 Dec 03:00``, with the year and zone if they are not the user's."""
-    at = parse_instant(instant)
-    moment = datetime.fromtimestamp(at / 1_000, UTC).astimezone(zone)
+    at, moment = parse_instant(instant), to_datetime(instant, zone)
     text = f"{moment:%d %b %H:%M}" if abs(at - now) < 180 * DAY else f"{moment:%Y-%m-%d %H:%M}"
     return text if moment.utcoffset() == moment.astimezone().utcoffset() else f"{text} {moment:%Z}"
 
 
 def format_in_zone(instant: str, zone: tzinfo | None) -> str:
     """Format a timestamp as local time, with weekday and zone abbreviation."""
-    moment = datetime.fromtimestamp(parse_instant(instant) / 1_000, UTC).astimezone(zone)
-    return f"{moment:%a %Y-%m-%d %H:%M:%S %Z}"
+    return f"{to_datetime(instant, zone):%a %Y-%m-%d %H:%M:%S %Z}"
 
 
 def format_elapsed(ms: float | None) -> str:

@@ -172,11 +172,6 @@ def _format_run_heading(execution: Item, now: Millis) -> Text:
     return Text.assemble(name, "  ", format_outcome(execution, now))
 
 
-def _print_detail(name: str, value: object) -> None:
-    console().print(Text(f"\n{_format_field_label(name)}:", style="bold"))
-    console().print(Text(_format_field_value(value).rstrip()), soft_wrap=True)
-
-
 def print_execution(execution: Item, zone: tzinfo | None = None) -> None:
     """Print an execution with its attempts, and its period in the ``zone`` of its job."""
     now = now_ms()
@@ -271,7 +266,8 @@ def print_execution(execution: Item, zone: tzinfo | None = None) -> None:
         if "outputs" in execution:
             details = {name: value for name, value in details.items() if name != "outputs"}
         for name, value in details.items():
-            _print_detail(name, value)
+            out.print(Text(f"\n{_format_field_label(name)}:", style="bold"))
+            out.print(Text(_format_field_value(value).rstrip()), soft_wrap=True)
     current = (execution.get("open_attempt") or {}).get("details", {})
     current = {"worker": "", **current}  # A rolling run has its hosts before one has taken it.
     if "runners" in current and is_command_result(current):

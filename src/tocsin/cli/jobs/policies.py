@@ -25,9 +25,8 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
     kind, attempts, defaults = target_class(target), retry.get("max_attempts", 1), []
     conditions = retry.get("on") or ()
     if "retry" in unsaid:
-        text = kind.summarize_retries(target, conditions, attempts)
-        is_guarded = job.get("delivery") == "at_most_once" and text.endswith("attempts")
-        defaults.append(f"{text} if no call was sent" if is_guarded else text)
+        repeats = kind.retries_failures(conditions)
+        defaults.append(_summarize_retries(job, attempts, retries_failures=repeats))
     elif attempts > 1:
         delays = f"{retry.get('initial')}, ×{retry['factor']:g} up to {retry.get('max')}"  # noqa: RUF001
         jitter = f"±{100 * (retry.get('jitter') or 0):g} %"
@@ -39,10 +38,8 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
         table.add("Overlap", str(job.get("overlap")))
     elif not job["schedule"].get("at"):
         defaults.append(_OVERLAPS.get(job["overlap"]) or job["overlap"])
-    misfire, schedule = (
-        job.get("misfire", {}),
-        job.get("inherited_schedule") or job.get("schedule", {}),
-    )
+    misfire = job.get("misfire", {})
+    schedule = job.get("inherited_schedule") or job.get("schedule", {})
     text = policy = str(misfire.get("policy"))
     if "misfire.policy" not in unsaid or misfire.get("grace"):
         text += f", at most {misfire.get('max')}" if policy == "all" else ""
@@ -57,3 +54,12 @@ def add_policy_rows(table: DetailView, job: Item) -> None:
         table.add("Success", ", ".join(job["success"]))
     if defaults:
         table.add("Defaults", "; ".join(defaults))
+
+
+def _summarize_retries(job: Item, attempts: int, *, retries_failures: bool) -> str:
+    if not retries_failures:
+        return "is not retried if the command fails"
+    if attempts == 1:
+        return "is not retried"
+    condition = " if no call was sent" if job.get("delivery") == "at_most_once" else ""
+    return f"makes up to {attempts} attempts{condition}"

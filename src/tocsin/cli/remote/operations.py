@@ -16,7 +16,7 @@ from tocsin.cli.display.output import (
     print_json_lines,
     print_note,
 )
-from tocsin.cli.remote.api import call_api, connect
+from tocsin.cli.remote.api import connect
 from tocsin.cli.remote.conditions import get_with_condition
 
 NEWEST_NOTE = "the newest {}; -n or --all show more"
@@ -53,11 +53,6 @@ def list_items(
         print_note(limit_note.format(limit))
 
 
-def show_item(server: str, path: str, display: Callable[[Item], None], *, as_json: bool) -> None:
-    """Fetch one resource and print it as JSON or with the given detail printer."""
-    (print_json if as_json else display)(call_api(server, "GET", path))
-
-
 def show_with_pause(
     server: str,
     path: str,
@@ -66,7 +61,7 @@ def show_with_pause(
     as_json: bool,
     is_job: bool = False,
 ) -> None:
-    """Show a job or monitor like ``show_item``; its details say why it is paused."""
+    """Print a job or monitor as JSON, or with details that say why it is paused."""
     with connect(server) as client:
         item = client.get(path) if as_json else get_with_condition(client, path)
         if not as_json and item.get("status") == "paused":

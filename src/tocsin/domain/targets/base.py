@@ -211,11 +211,9 @@ class Target(Value, frozen=True, gc=False):
         return f"on {', '.join(conditions)}"
 
     @classmethod
-    def summarize_retries(
-        cls, data: Mapping[str, Any], conditions: Sequence[str], attempts: int  # noqa: ARG003
-    ) -> str:  # fmt: skip
-        """Say in a plain clause what the default retries of an encoded target do."""
-        return f"makes up to {attempts} attempts" if attempts > 1 else "is not retried"
+    def retries_failures(cls, _conditions: Sequence[str], /) -> bool:
+        """Whether a job's ``retry.on`` can repeat work of this kind that has started and failed."""
+        return True
 
     @property
     def time_limit(self) -> Millis | None:

@@ -178,12 +178,8 @@ class CommandTarget(Target, frozen=True, kw_only=True):
 
     @classmethod
     @override
-    def summarize_retries(
-        cls, data: Mapping[str, Any], conditions: Sequence[str], attempts: int
-    ) -> str:
-        if {"exit", EXIT_STATUS}.isdisjoint(conditions):
-            return "is not retried if the command fails"
-        return super().summarize_retries(data, conditions, attempts)
+    def retries_failures(cls, conditions: Sequence[str], /) -> bool:
+        return not {"exit", EXIT_STATUS}.isdisjoint(conditions)
 
     @property
     @override
