@@ -352,3 +352,18 @@ def test_the_completion_is_silent_if_the_server_is_unreachable(nowhere: str) -> 
         },
     )
     assert (done.stdout.strip(), done.stderr) == ("", "")
+
+
+def test_status_names_a_poll_that_has_skipped_most_of_the_last_hour(api, capsys):
+    without_problems(api)
+    api.on("GET", "/readyz", {"ready": True})
+    row = {"due": 60, "why": {"periods": 40}}
+    rows = [
+        {"name": "sync", "outgrows_interval": True, **row},
+        {"name": "stated", "outgrows_interval": False, **row},
+    ]
+    api.on("GET", "/timeline/report", {"items": rows})
+    assert api.tocsin("status") == 0
+    shown = " ".join(capsys.readouterr().out.split())
+    assert "Skipping sync skipped 40 of its 60 times in the last hour" in shown
+    assert "stated" not in shown
